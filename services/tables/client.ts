@@ -7,6 +7,7 @@ import type { TableFile } from './samples.ts';
 export { holdsOf } from './core/column-kinds.ts';
 export { rowProblem } from './core/csv-row-problem.ts';
 export { CsvRows, ROW_BYTES_MAX } from './core/csv-rows.ts';
+export { numberPattern } from './core/given-spelling.ts';
 export { pathColumns, pathValue } from './core/path-columns.ts';
 export { kindsOf } from './core/value-kinds.ts';
 export { notUtf8, textOfBytes } from './letters.ts';
@@ -34,7 +35,8 @@ function withTypes(reading: TableReading, { types = {} }: TableOptions, format: 
   const columns = reading.columns.map((column) => {
     const set = given.get(column.name.toLowerCase());
     given.delete(column.name.toLowerCase());
-    return set ? { ...set, name: column.name, ...(column.key === undefined ? {} : { key: column.key }) } : column;
+    const { name, key, written } = column;
+    return set ? { ...set, name, ...(key === undefined ? {} : { key }), ...(written ? { written } : {}) } : column;
   });
   if (format === 'json') return { ...reading, columns: [...columns, ...given.values()] };
   const unknown = [...given.values()].map(({ name }) => name);

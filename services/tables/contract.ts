@@ -31,11 +31,16 @@ export interface TableColumn {
   isNeeded?: true;
   /** The type was set by hand. */
   isGiven?: true;
-  /** Whole numbers are written both as 5 and as 5.0. Where the column is text, both are read as 5. */
+  /** Whole numbers are written both as 5 and as 5.0. Where the column is text, both are read as 5. Of Parquet: some files have doubles. */
   isMixed?: true;
   /** Of text: a value that is nothing else, and where it is. */
   because?: string;
+  /** Of CSV: how its values are written, if SQL writes them in another way. */
+  written?: Spelling;
 }
+
+/** `thousands` is empty where digits are not grouped. */
+export type Spelling = { dateFormat: string } | { decimal: string; thousands: string };
 
 /** How a CSV file is written. */
 export interface CsvForm {
@@ -48,6 +53,8 @@ export interface CsvForm {
   header: boolean;
   /** Of each cell of a row: its place in `columns` of the table. */
   columns: number[];
+  /** Guessed for this file. @default that of the table */
+  encoding?: string;
 }
 
 export interface TableReading {
@@ -67,22 +74,31 @@ export interface TableReading {
 }
 
 /** What the user of a table says about it. The rest is found out. */
-export const tableOptionsSchema = z.strictObject({
-  /** Any of ASCII but letters, digits, quotes and the backslash. */
-  delimiter: z
-    .string()
-    .regex(/^[\t !#-&(-/:-@[\]^`{-~]$/, 'must be one character, such as ";", and no letter, digit, quote or backslash')
-    .optional(),
-  header: z.boolean().optional(),
-  encoding: z.string().refine(isEncoding, 'must be an encoding such as "windows-1252" or "gb18030"').optional(),
-  /** Of DuckDB, or `mixed` (see `TableColumn.isMixed`). */
-  types: z
-    .record(
-      z.string().min(1),
-      z.string().regex(/^[A-Za-z][A-Za-z0-9 _]*(\([0-9]+(, *[0-9]+)?\))?$/, 'must be a type such as "text" or "decimal(18,2)"'),
-    )
-    .optional(),
-});
+export const tableOptionsSchema = z
+  .strictObject({
+    /** Any of ASCII but letters, digits, quotes and the backslash. */
+    delimiter: z
+      .string()
+      .regex(/^[\t !#-&(-/:-@[\]^`{-~]$/, 'must be one character, such as ";", and no letter, digit, quote or backslash')
+      .optional(),
+    header: z.boolean().optional(),
+    encoding: z.string().refine(isEncoding, 'must be an encoding such as "windows-1252" or "gb18030"').optional(),
+    /** Of DuckDB, or `mixed` (see `TableColumn.isMixed`). */
+    types: z
+      .record(
+        z.string().min(1),
+        z.string().regex(/^[A-Za-z][A-Za-z0-9 _]*(\([0-9]+(, *[0-9]+)?\))?$/, 'must be a type such as "text" or "decimal(18,2)"'),
+      )
+      .optional(),
+    /** As DuckDB's `strptime` takes it. */
+    dateFormat: z.string().regex(/%/, 'must be a format such as "%d/%m/%Y"').optional(),
+    decimal: z.enum(['.', ','], 'must be "." or ","').optional(),
+    thousands: z.enum(['.', ',', "'", ' '], `must be ".", ",", "'" or " "`).optional(),
+  })
+  .refine(({ decimal, thousands }) => decimal === undefined || decimal !== thousands, {
+    path: ['thousands'],
+    error: 'must differ from the decimal separator',
+  });
 export type TableOptions = z.output<typeof tableOptionsSchema>;
 
 function isEncoding(name: string): boolean {

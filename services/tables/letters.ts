@@ -1,6 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { TablesError } from './contract.ts';
 
+/** The encoding that Windows uses in western countries. It has all letters of Latin-1. */
+export const WESTERN = 'windows-1252';
+
 /** Text of another encoding as UTF-8. */
 export async function* decoded(parts: AsyncIterable<Uint8Array>, encoding: string | undefined): AsyncGenerator<Uint8Array> {
   if (encoding === undefined) return yield* parts;
@@ -29,16 +32,34 @@ export function hasUtf8(part: Uint8Array): boolean {
   return isUtf8(part.subarray(start, end));
 }
 
+/** Of the bytes from 0x80 to 0x9f, those that western text has: the euro sign, quotes, dashes and a few letters. */
+const WESTERN_BYTES = /^[\x80\x85\x8a\x8c\x8e\x91-\x97\x99\x9a\x9c\x9e\xa0-\xff]+$/;
+const WESTERN_SHARE_MIN = 0.8;
+
+/** Whether text that is not UTF-8 looks western: bytes above ASCII stand alone, or two of them stand in a word. Chinese and Russian have longer runs. */
+export function looksWestern(part: Uint8Array): boolean {
+  const text = Buffer.from(part).toString('latin1');
+  let [runs, western] = [0, 0];
+  for (const { 0: run, index } of text.matchAll(/[\x80-\xff]+/g)) {
+    // A damaged file in UTF-8.
+    if (isUtf8(part.subarray(index, index + run.length))) return false;
+    const isInWord = /[a-z]/i.test(`${text[index - 1] ?? ''}${text[index + run.length] ?? ''}`);
+    runs++;
+    if (WESTERN_BYTES.test(run) && (run.length === 1 || (run.length === 2 && isInWord))) western++;
+  }
+  return western >= WESTERN_SHARE_MIN * runs;
+}
+
 export const notUtf8 = (where: string): TablesError =>
   new TablesError(
     'InputCorrupt',
     `${where} is not UTF-8 text. Name its encoding, such as "table": { "encoding": "windows-1252" } beside "format", or convert it with iconv`,
   );
 
-const windows1252 = new TextDecoder('windows-1252');
+const western = new TextDecoder(WESTERN);
 
 /**
- * The text of bytes that may be no UTF-8, as in a log with one odd byte. What is none is read as Windows-1252, so different bytes stay different texts.
+ * Decodes text that is mostly UTF-8, such as a log with one odd byte. Other bytes are read as Windows-1252, so different bytes stay different texts.
  */
 export function textOfBytes(bytes: Uint8Array): string {
   if (isUtf8(bytes)) return String(Buffer.from(bytes));
@@ -48,7 +69,8 @@ export function textOfBytes(bytes: Uint8Array): string {
     const length = first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
     const character = bytes.subarray(at, at + length);
     const isText = character.length === length && isUtf8(character);
-    text += isText ? String(Buffer.from(character)) : windows1252.decode(character.subarray(0, 1));
+    // Without `stream`, some versions of Node decode Latin-1 instead, which has no euro sign.
+    text += isText ? String(Buffer.from(character)) : western.decode(character.subarray(0, 1), { stream: true });
     at += isText ? length : 1;
   }
   return text;

@@ -1,3 +1,4 @@
+import { isAscii } from 'node:buffer';
 import { type TableOptions, TablesError } from './contract.ts';
 import { ColumnKinds } from './core/column-kinds.ts';
 import type { CsvLook } from './core/csv-reading.ts';
@@ -6,7 +7,7 @@ import { CsvRows } from './core/csv-rows.ts';
 import { CSV_START_BYTES, type CsvStart, csvStart } from './core/csv-start.ts';
 import { isSecondHeader } from './core/second-header.ts';
 import { kindsOf, wholeKinds } from './core/value-kinds.ts';
-import { decoded, hasUtf8, notUtf8 } from './letters.ts';
+import { decoded, hasUtf8, looksWestern, notUtf8, WESTERN } from './letters.ts';
 import type { Sample, TableFile } from './samples.ts';
 
 /** Of what an example shows. */
@@ -24,8 +25,14 @@ export async function lookAtCsv(
   let wanted = CSV_START_BYTES;
   let scan: CsvScan | undefined;
   let bytes = 0;
+  let isPlain = true;
   for await (const part of decoded(file.read(0, sample.bytes), options.encoding)) {
-    if (!hasUtf8(part)) throw notUtf8(file.path);
+    if (!hasUtf8(part)) {
+      if (!isPlain || !looksWestern(part)) throw notUtf8(file.path);
+      const look = await lookAtCsv(file, place, sample, named, { ...options, encoding: WESTERN });
+      return look && { ...look, encoding: WESTERN };
+    }
+    isPlain &&= isAscii(part);
     bytes += part.length;
     if (scan) scan.push(part);
     else {

@@ -29,10 +29,16 @@ export async function planJson(files: readonly TableFile[], options: TableOption
   );
   const all = new JsonShape();
   for (const shape of shapes) all.merge(shape);
+  const columns = all.fields.size > 0 ? jsonColumns(all) : [];
+  const isWhole = samples.every((sample) => sample.isWhole);
+  const nested = isWhole ? [] : columns.flatMap(({ name, type }) => (type.startsWith('STRUCT') && !options.types?.[name] ? [name] : []));
   return {
-    columns: all.fields.size > 0 ? jsonColumns(all) : [],
+    columns,
     ...(uncut.length > 0 ? { uncut: uncut.sort((a, b) => a - b) } : {}),
-    ...(samples.every(({ isWhole }) => isWhole) ? {} : { sampled: true }),
+    ...(isWhole ? {} : { sampled: true }),
+    ...(nested.length > 0
+      ? { notes: [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] }
+      : {}),
   };
 }
 

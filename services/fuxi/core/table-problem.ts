@@ -7,7 +7,7 @@ export function tableProblem(
   others: TableOptions | undefined | 'none',
 ): string | undefined {
   if (table && kind !== 'csv' && kind !== 'json') return 'says how "csv" or "json" is read; add such a "format"';
-  if (table && kind === 'json' && (table.delimiter !== undefined || table.header !== undefined))
+  if (table && kind === 'json' && Object.keys(table).some((key) => key !== 'types' && key !== 'encoding'))
     return 'can have "types" and "encoding" for "json"';
   if (others === 'none' || JSON.stringify(others) === JSON.stringify(table)) return undefined;
   return 'differs from that of another pipe; all files of an input are one table';

@@ -13,10 +13,12 @@ import { NO_BYTES } from '../core/memory.ts';
 import { isObject } from '../core/object-path.ts';
 import { type RangeTrimmer, trimFixed, trimLines } from '../core/records.ts';
 import { isShared } from '../core/shared-path.ts';
+import { textStart } from '../core/text-start.ts';
 import type { ObjectFile, ObjectFiles } from '../files/object-files.ts';
 import type { SharedFile } from '../files/shared-file.ts';
 import { SharedFiles } from '../files/shared-files.ts';
 import { inputFailure } from './failures.ts';
+import { fromUtf16 } from './from-utf16.ts';
 import { type PlannedFiles, readSplits } from './read-splits.ts';
 import { refusePacked, textPieces } from './text-pieces.ts';
 
@@ -50,8 +52,11 @@ interface OpenRange {
   /** How much to request when only the end of the last line is missing. */
   beyondBytes: number;
   /** How a file is compressed that is read as text. */
-  packing: Promise<Packing | undefined>;
+  packing: Promise<TextPacking | undefined>;
 }
+
+/** A table in UTF-16 is like a packed one: it is read from its beginning, and converted. */
+type TextPacking = Packing | { kind: 'utf-16' };
 
 /** Where files are that every node reaches through the cluster. */
 export interface Storage {
@@ -71,7 +76,7 @@ export class FileInput {
   /** Files with fixed-length records whose size was already checked. */
   readonly #checked = new Set<string>();
   /** How files are packed of which an instance has a part, but not the beginning. */
-  readonly #packings = new Map<string, Promise<Packing | undefined>>();
+  readonly #packings = new Map<string, Promise<TextPacking | undefined>>();
 
   constructor({ pangu, objects }: Storage, sharedDirectories: readonly string[], format: InputFormat) {
     this.#pangu = pangu;
@@ -162,8 +167,11 @@ export class FileInput {
   }
 
   /** The first bytes are in what was already requested, unless the range begins later. */
-  #packingOf({ path, file, reads }: OpenRange, offset: number): Promise<Packing | undefined> {
-    const look = async (start: Promise<Uint8Array>): Promise<Packing | undefined> => packingOf(path, await start);
+  #packingOf({ path, file, reads }: OpenRange, offset: number): Promise<TextPacking | undefined> {
+    const look = async (reading: Promise<Uint8Array>): Promise<TextPacking | undefined> => {
+      const start = await reading;
+      return packingOf(path, start) ?? (this.#isTable && textStart(start).kind === 'utf-16' ? { kind: 'utf-16' } : undefined);
+    };
     if (offset === 0) return look(reads[0]?.bytes ?? Promise.resolve(NO_BYTES));
     const packing = this.#packings.get(path) ?? look(file.read(0, PACKING_BYTES));
     this.#packings.set(path, packing);
@@ -181,12 +189,17 @@ export class FileInput {
     else if (!packing) yield* this.#read(range);
   }
 
-  async *#unpack(range: OpenRange, compression: Compression): AsyncGenerator<Piece> {
+  get #isTable(): boolean {
+    return this.#format.kind === 'csv' || this.#format.kind === 'json';
+  }
+
+  async *#unpack(range: OpenRange, packing: Compression | 'utf-16'): AsyncGenerator<Piece> {
     const { decompress } = await import('./decompress.ts');
     const { path } = range;
     let first = true;
     try {
-      for await (const bytes of decompress(this.#blocks(range), compression)) {
+      const unpacked = packing === 'utf-16' ? this.#blocks(range) : decompress(this.#blocks(range), packing);
+      for await (const bytes of this.#isTable ? fromUtf16(unpacked) : unpacked) {
         if (bytes.length === 0) continue;
         const block = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length); // see core/memory.ts
         yield { block, start: 0, end: block.length, path, first };
@@ -194,7 +207,7 @@ export class FileInput {
       }
     } catch (error) {
       if (error instanceof FeitianError) throw inputFailure(error, path);
-      const why = `it begins as a file that is packed with ${compression}, but then: ${messageOf(error)}`;
+      const why = `it begins as a file that is ${packing === 'utf-16' ? 'in UTF-16' : `packed with ${packing}`}, but then: ${messageOf(error)}`;
       throw new FuxiError('InputCorrupt', `${path} is damaged: ${why}`, { cause: error });
     }
   }

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import type { TableColumn } from '../../tables/contract.ts';
+import type { CsvForm, TableColumn } from '../../tables/contract.ts';
 import { FuxiError, type SplitsFile } from '../contract.ts';
 import type { Piece } from '../runner/input-files.ts';
 import type { InputCounts, OpenInput } from '../runner/parts.ts';
@@ -16,6 +16,7 @@ import type { QueryFacts } from './query-facts.ts';
 import { storeCsv, storedName } from './store-csv.ts';
 import { storeFiles, storeLines, storePairs } from './store-input.ts';
 import { inOneSpelling } from './stored-files.ts';
+import { fromSpelling } from './written-values.ts';
 
 export interface SourceTable {
   name: string;
@@ -62,7 +63,7 @@ export async function openTable(
   const { reading, rows, files } = known
     ? {
         reading: { ...known, columns: known.columns.map((column) => ({ ...column })) },
-        rows: inUtf8(pieces, known.encoding),
+        rows: pieces,
         files: plan.files,
       }
     : await lookAtOwnFiles(pieces, format, facts.columns, directory);
@@ -72,25 +73,32 @@ export async function openTable(
     reading.columns = [...facts.columns, 'column0'].map((column) => ({ name: column, type: 'VARCHAR', also: 'DOUBLE' }));
   }
   const places = new Map(files.map((file, i) => [file, i]));
+  const formOf = (file: string): CsvForm | undefined => reading.forms?.[reading.formOf?.[places.get(file) ?? 0] ?? 0];
   const fill = async (counts: InputCounts): Promise<void> => {
+    const decoded = inUtf8(rows, (file) => formOf(file)?.encoding ?? reading.encoding);
     if (format === 'csv') {
-      await storeCsv(rows, reading, (file) => places.get(file) ?? 0, path, counts, name).catch(explained);
+      await storeCsv(decoded, reading.columns, formOf, path, counts, name).catch(explained);
       await view(`select ${reading.columns.map(storedColumn).join(', ')} from read_parquet(${quoted(path)})`);
-    } else await fillFromJson(connection, name, reading, await storeFiles(rows, format, directory, counts), facts.isStar);
+    } else await fillFromJson(connection, name, reading, await storeFiles(decoded, format, directory, counts), facts.isStar);
   };
   return { name, columns: reading.columns, fill };
 }
 
 /** A cell without text is null. */
-const storedColumn = (column: TableColumn, place: number): string =>
-  `cast(${inOneSpelling(`nullif(${storedName(place)}, '')`, column)} as ${column.type}) as ${quotedName(column.name)}`;
+function storedColumn(column: TableColumn, place: number): string {
+  const text = `nullif(${storedName(place)}, '')`;
+  const value = column.written ? fromSpelling(text, column, column.written) : inOneSpelling(text, column);
+  return `cast(${value} as ${column.type}) as ${quotedName(column.name)}`;
+}
 
-async function* inUtf8(pieces: AsyncIterable<Piece>, encoding: string | undefined): AsyncGenerator<Piece> {
-  if (encoding === undefined) return yield* pieces;
-  let decoder = new TextDecoder(encoding);
-  for await (const { block, start, end, path, first } of pieces) {
-    if (first) decoder = new TextDecoder(encoding);
-    const bytes = Buffer.from(decoder.decode(block.subarray(start, end), { stream: true }));
-    yield { block: bytes, start: 0, end: bytes.length, path, first };
+async function* inUtf8(pieces: AsyncIterable<Piece>, encodingOf: (path: string) => string | undefined): AsyncGenerator<Piece> {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  for await (const piece of pieces) {
+    if (piece.first) {
+      const encoding = encodingOf(piece.path);
+      decoder = encoding === undefined ? undefined : new TextDecoder(encoding);
+    }
+    const block = decoder && Buffer.from(decoder.decode(piece.block.subarray(piece.start, piece.end), { stream: true }));
+    yield block ? { ...piece, block, start: 0, end: block.length } : piece;
   }
 }

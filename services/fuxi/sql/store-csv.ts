@@ -1,5 +1,5 @@
 import { CsvRows, holdsOf, kindsOf, notUtf8, pathValue, ROW_BYTES_MAX, rowProblem } from '../../tables/client.ts';
-import { type CsvForm, type TableColumn, type TableReading, TablesError } from '../../tables/contract.ts';
+import { type CsvForm, type TableColumn, TablesError } from '../../tables/contract.ts';
 import { FuxiError } from '../contract.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import { unlikeSamples } from '../core/unlike-samples.ts';
@@ -17,11 +17,11 @@ const VALUE_LENGTH_MAX = 60;
 /** The name of a column in the stored table, which has all of them as text. */
 export const storedName = (place: number): string => `c${place}`;
 
-/** Writes CSV files to a table that DuckDB reads. Each is read as planned. @param placeOf of a file in the plan's list */
+/** Writes CSV files to a table that DuckDB reads. Each is read as planned. */
 export async function storeCsv(
   pieces: AsyncIterable<Piece>,
-  { columns, forms, formOf }: TableReading,
-  placeOf: (path: string) => number,
+  columns: readonly TableColumn[],
+  formOf: (path: string) => CsvForm | undefined,
   path: string,
   counts: InputCounts,
   input: string,
@@ -31,12 +31,12 @@ export async function storeCsv(
     path,
     columns.map((_, i) => storedName(i)),
   );
-  const holds = columns.map(({ type, isNeeded }) => holdsOf(type, isNeeded === true));
+  const holds = columns.map(({ type, isNeeded, written }) => (written ? undefined : holdsOf(type, isNeeded === true)));
   let file: CsvFile | undefined;
   for await (const { block, start, end, first, path: source } of pieces) {
     if (first) {
       file?.end();
-      file = new CsvFile(source, forms?.[formOf?.[placeOf(source)] ?? 0] ?? BLANK, columns, holds, table, counts, unlike);
+      file = new CsvFile(source, formOf(source) ?? BLANK, columns, holds, table, counts, unlike);
     }
     file!.push(block, start, end);
     counts.bytesIn += end - start;

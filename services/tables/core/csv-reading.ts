@@ -3,6 +3,7 @@ import { quantity } from '../../base/units.ts';
 import type { CsvForm, TableOptions, TableReading } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
 import type { CsvStart } from './csv-start.ts';
+import { inGivenSpelling } from './given-spelling.ts';
 import { spellingNote } from './other-spellings.ts';
 
 /** What was found out about one file. */
@@ -17,6 +18,8 @@ export interface CsvLook {
   firstKinds: ColumnKinds[];
   /** The first row that looks like the header of another table. */
   secondHeader: number | undefined;
+  /** A guess, because the file is not UTF-8. */
+  encoding?: string;
 }
 
 export type CsvResult = { ok: true; reading: TableReading } | { ok: false; problem: string };
@@ -49,16 +52,24 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
     const columns = columnNames(names, width).map((name, cell) =>
       table.add(name, own ? [look.kinds[cell]] : [look.kinds[cell], look.firstKinds[cell]]),
     );
-    const form = JSON.stringify({ ...syntax, skip, header: own, columns } satisfies CsvForm);
+    const { encoding } = look;
+    const form = JSON.stringify({ ...syntax, skip, header: own, columns, ...(encoding ? { encoding } : {}) } satisfies CsvForm);
     formOf[look.file] = forms.get(form) ?? forms.size;
     forms.set(form, formOf[look.file]!);
   }
-  const columns = table.list();
+  const columns = table.list().map((column) => inGivenSpelling(column, options));
+  const converted = columns.filter(({ written }) => written);
+  // There is nothing to say about types that the user has chosen.
+  for (const name of [...converted.map(({ name }) => name), ...Object.keys(options.types ?? {})]) table.forget(name);
   const mixed = columns.filter(({ type, isMixed }) => type === 'VARCHAR' && isMixed).map(({ name }) => name);
   const spelled = table.spelledOtherwise(/^(DOUBLE|DECIMAL)/);
   const times = table.spelledOtherwise(/^TIMESTAMP/);
   const second = looks.find(({ secondHeader }) => secondHeader !== undefined);
+  const western = looks.filter(({ encoding }) => encoding).map(({ path }) => path);
   const notes = [
+    ...(western.length > 0
+      ? [`${listOf(western)}: not UTF-8, so read as Windows-1252 (Latin-1); if letters look wrong, set "encoding" in "table"`]
+      : []),
     ...(second
       ? [`row ${second.secondHeader} of ${second.path} looks like a second header, and is read as data; two tables need a file each`]
       : []),
@@ -78,6 +89,7 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
         ]
       : []),
     ...table.otherSpellings(),
+    ...(converted.length > 0 ? [`read in the given spelling: ${converted.map(({ name, type }) => `${name} ${type}`).join(', ')}`] : []),
     ...(mixed.length > 0 ? [`${mixed.join(', ')}: 5 and 5.0 are the same number, and both are read as 5`] : []),
   ];
   return {
@@ -123,6 +135,10 @@ class Columns {
     this.#columns.set(key, column);
     for (const each of kinds) if (each) column.kinds.merge(each);
     return column.place;
+  }
+
+  forget(name: string): void {
+    this.#columns.delete(name.toLowerCase());
   }
 
   /** The names of columns that are text because their values would come back in another spelling. @param also the type that the values have too */

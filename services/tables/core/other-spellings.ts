@@ -26,14 +26,21 @@ const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?
  * @param before the type of the values above it
  */
 export function spellingNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
-  const [, quoted, where] = /^("(?:[^"\\]|\\.)*") (in .*)$/s.exec(because) ?? [];
-  const value = quoted === undefined ? '' : (JSON.parse(quoted) as string).trim();
+  const value = exampleIn(because);
   const meaning = dateIn(value) ?? numberIn(value) ?? (before && NO_VALUE.test(value) ? wordAmong(before) : undefined);
   if (!meaning) return undefined;
   const name = /^[a-z_][a-z0-9_]*$/i.test(column) ? column : `"${column.replaceAll('"', '""')}"`;
   const ways = meaning.write.map((way) => way.replace('x', name));
-  return `${column}: text, because ${quoted} ${where} ${meaning.is}; to compare it, write ${ways.join(' or ')}`;
+  return `${column}: text, because ${because} ${meaning.is}; to compare it, write ${ways.join(' or ')}`;
 }
+
+/** @param because a value in quotes, and where it is */
+export function exampleIn(because: string): string {
+  const [quoted] = /^"(?:[^"\\]|\\.)*"/s.exec(because) ?? [];
+  return quoted === undefined ? '' : (JSON.parse(quoted) as string).trim();
+}
+
+export const looksLikeDate = (value: string): boolean => dateIn(value) !== undefined;
 
 const wordAmong = (type: 'DOUBLE' | 'TIMESTAMP'): Meaning => ({
   is: `is none of the ${type === 'DOUBLE' ? 'numbers' : 'dates'} above it`,

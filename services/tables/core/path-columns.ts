@@ -6,16 +6,18 @@ import { kindsOf } from './value-kinds.ts';
 /** What these programs write for null. */
 const NULL = '__HIVE_DEFAULT_PARTITION__';
 
-/** The columns that all paths have. They are text, unless each value comes back as it is written: `01` is none of the numbers. */
+/** The columns that all paths have. They are text, unless each value comes back as it is written: `01` is text. */
 export function pathColumns(paths: readonly string[]): TableColumn[] {
   const found = paths.map(valuesIn);
   const [first = new Map<string, string | null>()] = found;
   const names = [...first.keys()].filter((name) => found.every((values) => values.has(name)));
   return names.map((name) => {
     const kinds = new ColumnKinds();
-    for (const value of new Set(found.map((values) => values.get(name)!)))
-      if (value) kinds.add(kindsOf(Buffer.from(value), 0, Buffer.byteLength(value)));
-    return { name, ...kinds.type, isOfPath: true };
+    const values = [...new Set(found.flatMap((each) => each.get(name) ?? []))];
+    for (const value of values) kinds.add(kindsOf(Buffer.from(value), 0, Buffer.byteLength(value)));
+    // Months, days and hours.
+    const arePadded = kinds.isText && values.every((value) => /^\d\d?$/.test(value));
+    return { name, ...kinds.type, ...(arePadded ? { also: 'BIGINT' } : {}), isOfPath: true };
   });
 }
 

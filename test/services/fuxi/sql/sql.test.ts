@@ -114,12 +114,16 @@ describe('the input', () => {
     expect(await rowsOf(files('parquet', ...parquet))).toEqual(rows);
   });
 
+  test('in lines keeps the euro sign of Windows-1252', async () => {
+    expect(String((await runSql('from input', { input: files('lines', Buffer.from('5 \x80\n', 'latin1')) })).bytes)).toBe('5 €\n');
+  });
+
   test('that is damaged or not in UTF-8 is named', async () => {
     const refused = (input: SqlOptions['input']) => runSql('from input', { input }).then(() => undefined, String);
-    expect(await refused(files('csv', Buffer.from('name;ort\nM\xfcller;K\xf6ln\n', 'latin1')))).toMatch(
+    expect(await refused(files('csv', Buffer.from('name;ort\n\xcd\xf5;\xb1\xb1\xbe\xa9\n', 'latin1')))).toMatch(
       /InputCorrupt: \/in\/0\.csv is not UTF-8 text.*"encoding"/,
     );
-    expect(await refused(files('csv', Buffer.from('a;b\n1;2\n', 'utf16le')))).toMatch(/InputCorrupt: \/in\/0\.csv is UTF-16/);
+    expect(await refused(files('lines', Buffer.from('a;b\n1;2\n', 'utf16le')))).toMatch(/InputCorrupt: \/in\/0\.lines is UTF-16/);
     expect(await refused(files('json', '{"a":1}\n', '{"a":\n'))).toMatch(/InputCorrupt: \/in\/1\.json, object 1: it has no end/);
     expect(await refused(files('parquet', 'no parquet'))).toMatch(/InputCorrupt: \/in\/0\.parquet/);
   });

@@ -1,0 +1,37 @@
+/** Chooses the columns of CSV that have dates and numbers in the spelling that the user has named, such as `31.12.2024` and `1.234,50`. */
+import type { Spelling, TableColumn, TableOptions } from '../contract.ts';
+import { exampleIn, looksLikeDate } from './other-spellings.ts';
+
+const DATES = /^(date|timestamp)/i;
+const FRACTIONS = /^(decimal|numeric|double|float|real)/i;
+const WHOLE = /^(u?(tiny|small|big|huge)?int)/i;
+/** Codes of `strptime` for a time of day. */
+const CLOCK = /%-?[HIMSTXc]/;
+
+/** A column gets the spelling if its given type asks for it, or if its first value that is no ordinary date or number has it. */
+export function inGivenSpelling(column: TableColumn, options: TableOptions): TableColumn {
+  const { name } = column;
+  const given = Object.entries(options.types ?? {}).find(([each]) => each.toLowerCase() === name.toLowerCase())?.[1];
+  const { dateFormat, thousands } = options;
+  const example = exampleIn(column.because ?? '');
+  if (dateFormat !== undefined) {
+    // Dates such as 2024-01-02 can have the day in the middle.
+    const isDate = looksLikeDate(example) || (DATES.test(column.type) && dateFormat.startsWith('%Y-%d'));
+    const type = given ?? (isDate ? (CLOCK.test(dateFormat) ? 'TIMESTAMP' : 'DATE') : '');
+    if (DATES.test(type)) return { name, type, written: { dateFormat } };
+  }
+  if (options.decimal === undefined && thousands === undefined) return column;
+  const written = { decimal: options.decimal ?? (thousands === '.' ? ',' : '.'), thousands: thousands ?? '' };
+  // 1.234 looks like an ordinary number.
+  const hasPoints = thousands === '.' && FRACTIONS.test(column.also ?? column.type);
+  // Digits alone are text only if they are a code.
+  const isSpelled = /\d\D\d/.test(example) && new RegExp(`^${numberPattern(written, 'DOUBLE')}$`).test(example);
+  const type = given ?? (hasPoints || isSpelled ? 'DOUBLE' : '');
+  return FRACTIONS.test(type) || WHOLE.test(type) ? { name, type, written } : column;
+}
+
+/** A regular expression for all numbers of a type in this spelling. `007` is none. */
+export function numberPattern({ decimal, thousands }: Extract<Spelling, { decimal: string }>, type: string): string {
+  const whole = `(0|[1-9][0-9]*${thousands === '' ? '' : `|[1-9][0-9]{0,2}([${thousands}][0-9]{3})+`})`;
+  return `[-+]?${whole}([${decimal}]${WHOLE.test(type) ? '0' : '[0-9]'}+)?`;
+}
