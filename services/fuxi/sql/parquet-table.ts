@@ -1,10 +1,10 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { TableColumn } from '../../tables/contract.ts';
 import type { Piece } from '../runner/input-files.ts';
-import { quotedName } from './database.ts';
+import { quoted, quotedName } from './database.ts';
 import type { SourceTable } from './source-tables.ts';
 import { type StoredFile, storeFiles } from './store-input.ts';
-import { emptyColumn, listOf, refuseFiles } from './stored-files.ts';
+import { emptyColumn, inGroups, inOneSpelling, listOf, refuseFiles } from './stored-files.ts';
 
 /** @param planned the columns of all files of the input, of which this instance may have only some */
 export async function openParquet(
@@ -17,15 +17,30 @@ export async function openParquet(
   const counted = { bytesIn: 0, recordsIn: 0 };
   const { files } = await storeFiles(pieces, 'parquet', directory, counted);
   if (files.length === 0) return undefined;
-  const { columns, query } = await parquetQuery(connection, files, planned);
+  const groups = await byTypes(connection, files, planned);
+  const parts = await Promise.all(groups.map((group) => parquetQuery(connection, group, planned)));
+  const query = parts.map((part) => part.query).join(' union all ');
   return {
     name,
-    columns,
+    columns: parts[0]!.columns,
     fill: async (counts) => {
       counts.bytesIn += counted.bytesIn;
       await connection.run(`create or replace temp view ${quotedName(name)} as ${query}`);
     },
   };
+}
+
+/** Groups of files that have the same types in the columns with long ids. */
+async function byTypes(connection: DuckDBConnection, files: StoredFile[], planned: readonly TableColumn[]): Promise<StoredFile[][]> {
+  const mixed = planned.flatMap(({ name, isMixed }) => (isMixed ? [quoted(name.toLowerCase())] : []));
+  if (mixed.length === 0) return [files];
+  const found = await connection
+    .runAndReadAll(
+      `select file_name, string_agg(name || type) from parquet_schema(${listOf(files)}) where lower(name) in (${mixed}) group by all`,
+    )
+    .catch((error) => refuseFiles(error, files));
+  const types = new Map(found.getRows() as [string, string][]);
+  return inGroups(files, ({ path }) => types.get(path) ?? '');
 }
 
 /** Reads files as a table with the planned columns, whichever of them these files have. @param planned if empty, the table has the columns of the files */
@@ -47,4 +62,7 @@ export async function parquetQuery(
   return { columns, query: `select ${select.join(', ')} from ${rows}` };
 }
 
-const typedColumn = ({ name, key = name, type }: TableColumn): string => `cast(${quotedName(key)} as ${type}) as ${quotedName(name)}`;
+function typedColumn(column: TableColumn): string {
+  const { name, key = name, type } = column;
+  return `${inOneSpelling(`cast(${quotedName(key)} as ${type})`, column)} as ${quotedName(name)}`;
+}

@@ -3,7 +3,7 @@ import { hasTwins, type TableReads } from '../core/needed-parts.ts';
 import { quoted, quotedName } from './database.ts';
 import type { ParquetPiece } from './parquet-pieces.ts';
 import type { StoredFile } from './store-input.ts';
-import { byFile, emptyColumn, listOf, ofPath } from './stored-files.ts';
+import { byFile, emptyColumn, inGroups, inOneSpelling, listOf, ofPath } from './stored-files.ts';
 
 export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | 'firstRow'> {
   /** Of its file among those of the table. */
@@ -13,6 +13,14 @@ export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | '
 /** Columns that were not fetched can't be read, so a query never takes the gaps where they would be for data. @param fetched their names in the files @default all */
 export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   if (pieces.length === 0) return `select ${columns.map(emptyColumn).join(', ')} where false`;
+  const mixed = new Set(columns.flatMap(({ name, isMixed }) => (isMixed ? [name.toLowerCase()] : [])));
+  const groups = inGroups(pieces, ({ footer }) =>
+    footer.columns.flatMap(({ name, values }) => (mixed.has(name.toLowerCase()) ? [name, values?.type] : [])).join(),
+  );
+  return groups.map((group) => queryOfGroup(group, columns, fetched)).join(' union all ');
+}
+
+function queryOfGroup(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   const schemas = [...new Set(pieces.map(({ footer }) => footer))].map((footer) => footer.columns);
   const hasRenamed = schemas.some(hasTwins);
   const has = new Set(schemas.flat().map(({ name }) => name.toLowerCase()));
@@ -22,7 +30,8 @@ export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly 
     const value = column.isVirtual ? placeOf(key, pieces) : quotedName(key);
     if (!column.isVirtual && !hasRenamed && !has.has(key.toLowerCase())) return emptyColumn(column);
     const isFetched = column.isVirtual || hasRenamed || !fetched || fetched.has(key);
-    return `cast(${isFetched ? value : `error(${quoted(`the column ${name} was not fetched`)})`} as ${type}) as ${quotedName(name)}`;
+    const typed = `cast(${isFetched ? value : `error(${quoted(`the column ${name} was not fetched`)})`} as ${type})`;
+    return `${inOneSpelling(typed, column)} as ${quotedName(name)}`;
   });
   return `select ${select.join(', ')} from read_parquet(${listOf(pieces)}, union_by_name = true, hive_partitioning = false)`;
 }

@@ -47,9 +47,13 @@ export async function planParquet<File extends TableFile>(
         throw new FuxiError('InputCorrupt', `${looked[at]!.path}: ${message.replaceAll(path(at), looked[at]!.path)}`, { cause: error });
       });
     const exact = looked.length > 1 ? await typesOfLongIds(connection, list) : new Map();
+    const texts = [...exact].flatMap(([name, { type }]) => (type === 'VARCHAR' ? [name] : []));
     return {
       columns: found.getRows().map(([name, type]) => ({ name: String(name), type: String(type), ...exact.get(String(name)) })),
       ...(step > 1 ? { sampled: true } : {}),
+      ...(texts.length > 0
+        ? { notes: [`${texts.join(', ')}: text, because some files have long whole numbers and others have decimals`] }
+        : {}),
     };
   } finally {
     await rm(directory, { recursive: true, force: true });
@@ -59,7 +63,10 @@ export async function planParquet<File extends TableFile>(
 /**
  * Where some files have whole numbers and others decimals, a DOUBLE holds both, unless the whole numbers are long ids. pandas writes an empty column as decimals.
  */
-async function typesOfLongIds(connection: DuckDBConnection, list: string): Promise<Map<string, Pick<TableColumn, 'type' | 'also'>>> {
+async function typesOfLongIds(
+  connection: DuckDBConnection,
+  list: string,
+): Promise<Map<string, Pick<TableColumn, 'type' | 'also' | 'isMixed'>>> {
   // It takes long to read all that files say of their values.
   const different = `select 1 from parquet_schema(${list}) group by name having count(distinct type) > 1`;
   if ((await connection.runAndReadAll(different)).currentRowCount === 0) return new Map();
@@ -70,7 +77,9 @@ async function typesOfLongIds(connection: DuckDBConnection, list: string): Promi
      group by path_in_schema having count(distinct type) > 1 and ${longest} > 9007199254740992`,
   );
   return new Map(
-    found.getRows().map(([name, areIds]) => [String(name), areIds ? { type: 'BIGINT' } : { type: 'VARCHAR', also: 'DOUBLE' }]),
+    found
+      .getRows()
+      .map(([name, areIds]) => [String(name), { ...(areIds ? { type: 'BIGINT' } : { type: 'VARCHAR', also: 'DOUBLE' }), isMixed: true }]),
   );
 }
 

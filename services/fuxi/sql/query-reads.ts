@@ -5,6 +5,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { parseRounded } from '../core/duckdb-json.ts';
 import type { TableReads } from '../core/needed-parts.ts';
 import type { Filter } from '../core/value-range.ts';
 import { quoted, quotedName } from './database.ts';
@@ -35,7 +36,7 @@ export async function readsOf(
       if (table.query !== undefined) await connection.run(`create temp view ${quotedName(table.name)} as ${table.query}`);
       else standIns.set(table.name, await makeStandIn(connection, table, join(directory, `${i}`)));
     const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)}, optimize := true)::varchar`);
-    const plan = JSON.parse(String(answer.getRows()[0]![0])) as { error: boolean; plans?: Node[] };
+    const plan = parseRounded(String(answer.getRows()[0]![0])) as { error: boolean; plans?: Node[] };
     if (plan.error) return new Map(tables.map(({ name }) => [name, EVERYTHING]));
     const scans = scansIn(plan.plans);
     return new Map([...standIns].map(([name, standIn]) => [name, readsOfTable(scans, standIn)]));

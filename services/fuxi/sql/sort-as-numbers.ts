@@ -4,6 +4,7 @@
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { TableColumn } from '../../tables/contract.ts';
+import { editExactly } from '../core/duckdb-json.ts';
 import { quoted } from './database.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -14,8 +15,8 @@ export async function sortedAsNumbers(connection: DuckDBConnection, sql: string,
   if (types.size === 0 || !/\border\s+by\b|\b(max|min)\s*\(/i.test(sql)) return sql;
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
   const written = String(answer.getRows()[0]![0]);
-  const changed = JSON.stringify(withCasts(JSON.parse(written), types));
-  if (changed === JSON.stringify(JSON.parse(written))) return sql;
+  const changed = editExactly(written, (description) => withCasts(description, types));
+  if (changed === editExactly(written, (description) => description)) return sql;
   try {
     const text = await connection.runAndReadAll(`select json_deserialize_sql(${quoted(changed)}::json)`);
     const query = String(text.getRows()[0]![0]);

@@ -44,7 +44,7 @@ export async function makeStandIn(connection: DuckDBConnection, table: PlannedTa
   const stored = named.filter(({ as }) => as.startsWith('c')).map(({ as, type }) => `null::${type} as ${as}`);
   await connection.run(`copy (select ${['null as nothing', ...stored].join(', ')} where false) to ${quoted(file)} (format parquet)`);
   const paths = isDivided ? await linkPartitions(directory, partitions.values) : [file];
-  const types = named.filter(({ as }) => as.startsWith('p')).map(({ as, type }) => `${as}: ${type}`);
+  const types = named.filter(({ as }) => as.startsWith('p')).map(({ as, type }) => `${as}: ${quoted(type)}`);
   const options = isDivided ? `hive_partitioning = true, hive_types = {${types.join(', ')}}` : 'hive_partitioning = false';
   // Parquet has not all types.
   const typed = named.map((column) => `cast(${column.as} as ${column.type}) as ${quotedName(column.name)}`);

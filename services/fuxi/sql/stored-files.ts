@@ -12,6 +12,17 @@ export const emptyColumn = ({ name, type }: TableColumn): string => `cast(null a
 export const inOneSpelling = (value: string, { type, isMixed }: TableColumn): string =>
   isMixed && type === 'VARCHAR' ? `regexp_replace(${value}, '^(-?(0|[1-9][0-9]*))\\.0+$', '\\1')` : value;
 
+/** Files that DuckDB can read together. If it read whole numbers together with doubles, it would make doubles of all, and long ids would change. */
+export function inGroups<File>(files: readonly File[], kindOf: (file: File) => string): File[][] {
+  const groups = new Map<string, File[]>();
+  for (const file of files) {
+    const kind = kindOf(file);
+    if (!groups.has(kind)) groups.set(kind, []);
+    groups.get(kind)!.push(file);
+  }
+  return [...groups.values()];
+}
+
 export const listOf = (files: readonly StoredFile[]): string => `[${files.map(({ path }) => quoted(path)).join(', ')}]`;
 
 /** SQL for a value that each file has for all of its rows. @param values in the order of `listOf` */

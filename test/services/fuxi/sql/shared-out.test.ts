@@ -5,7 +5,7 @@ import type { SplitsFile } from '../../../../services/fuxi/contract.ts';
 import { openDatabase } from '../../../../services/fuxi/sql/database.ts';
 import { planParquet } from '../../../../services/fuxi/sql/plan-parquet.ts';
 import { readingOf, tableFiles } from '../../tables/table-files.ts';
-import { namedFiles, runSql } from './run-sql.ts';
+import { files, namedFiles, runSql } from './run-sql.ts';
 
 /** What people write into a column. */
 const COLUMNS: Record<string, readonly string[]> = {
@@ -158,4 +158,13 @@ test('long ids in Parquet stay whole beside files with an empty column, as panda
   const typeOf = async (...files: number[]) =>
     (await planParquet(connection, tableFiles(files.map((i) => contents[i]!)), tmpdir())).columns[0]!.type;
   expect([await typeOf(0, 1), await typeOf(0, 3), await typeOf(2, 3)]).toEqual(['BIGINT', 'VARCHAR', 'DOUBLE']);
+  for (const [other, value] of [
+    [1, ''],
+    [3, '1.5'],
+  ] as const) {
+    const both = [contents[0]!, contents[other]!];
+    const plan = { files: [], instances: [[]], table: await planParquet(connection, tableFiles(both), tmpdir()) };
+    const { bytes } = await runSql('from input', { input: files('parquet', ...both), plan });
+    expect(String(bytes)).toBe(`1234567890123456789\n1234567890123456788\n${value}\n`);
+  }
 });
