@@ -20,7 +20,7 @@ type Settings = SettingsOf<typeof COMMON_SETTINGS>;
 type Scheme = 'tcp' | 'tls';
 
 /** The roles that find and read files outside Pangu. */
-const SHARING: readonly RoleName[] = ['worker', 'tubo'];
+const SHARING: readonly RoleName[] = ['worker', 'tubo', 'odps'];
 
 /** One configuration for each role, in their order. With several roles in one process, each role has its own directory below `data`. */
 export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, env: Environment): Promise<RoleConfig[]> {

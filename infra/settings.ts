@@ -139,7 +139,7 @@ export const COMMON_SETTINGS = {
     ...setting(
       '--shared-directory <directory>',
       'FEITIAN_SHARED_DIRECTORIES',
-      'for a worker and Tubo: directory that all nodes see, and whose files jobs may use',
+      'for a worker, Tubo and SQL: directory that all nodes see, and whose files jobs and queries may use',
       list,
     ),
     repeats: true,

@@ -9,6 +9,7 @@ import { SharedFiles } from '../services/fuxi/files/shared-files.ts';
 import { fuxiMasterService } from '../services/fuxi/master-contract.ts';
 import { createSqlPlanner } from '../services/fuxi/sql/plan-sql.ts';
 import { joinCluster } from '../services/nuwa/client.ts';
+import { createTaskCutter } from '../services/odps/client.ts';
 import { ODPS_SERVICE, odpsService } from '../services/odps/contract.ts';
 import { OSS_SERVICE } from '../services/oss/contract.ts';
 import { ossFilesService } from '../services/oss/files-contract.ts';
@@ -64,6 +65,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const ossWork = member.kuafu.service(ossWorkService, `nuwa://${cluster}/${OSS_SERVICE}/`);
   const dayuMaster = member.kuafu.service(dayuMasterService, `nuwa://${cluster}/${DAYU_MASTER_SERVICE}/`);
   const sharedDirectories = config.sharedDirectories ?? [];
+  const storage = { pangu, objects: async () => connectObjects(member.kuafu, cluster) };
   const worker = await createWorker(
     connection,
     temporal.namespace,
@@ -71,7 +73,8 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     createActivities({
       pangu,
       sharedFiles: new SharedFiles(sharedDirectories),
-      sql: createSqlPlanner({ pangu, objects: async () => connectObjects(member.kuafu, cluster) }, sharedDirectories),
+      sql: createSqlPlanner(storage, sharedDirectories),
+      cutTask: createTaskCutter(storage, sharedDirectories),
       fuxiMaster,
       dayuMaster,
       dayuAgent: (node) => member.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),

@@ -1,7 +1,7 @@
 import { heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
-import { findObjects, hiddenFor } from '../../services/fuxi/client.ts';
+import { findFiles, findObjects, hiddenFor } from '../../services/fuxi/client.ts';
 import type { SplitsFile } from '../../services/fuxi/contract.ts';
 import type { FileSource } from '../../services/fuxi/core/document.ts';
 import type { LeftOut } from '../../services/fuxi/core/left-out.ts';
@@ -11,7 +11,6 @@ import type { InputFile } from '../../services/fuxi/core/splits.ts';
 import { type FileFinder, versionOf } from '../../services/fuxi/files-contract.ts';
 import { CHUNK_BYTES_DEFAULT, type PanguClient } from '../../services/pangu/contract.ts';
 import { refuse } from './failures.ts';
-import { findFiles } from './find-files.ts';
 import type { FuxiServices } from './services.ts';
 
 export const LOCATED_AT_ONCE = 32;

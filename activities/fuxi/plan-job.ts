@@ -16,6 +16,7 @@ import { INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/shards.ts';
 import { planSplits, RANGES_MAX, sizeOfSplits } from '../../services/fuxi/core/splits.ts';
 import { type PanguClient, PanguError } from '../../services/pangu/contract.ts';
 import { checkSubmitter } from './check-submitter.ts';
+import { cutTask } from './cut-task.ts';
 import { explainPangu, refuse } from './failures.ts';
 import { findInput, versionsOf } from './find-input.ts';
 import { takeOverFinished } from './finished-tasks.ts';
@@ -38,38 +39,56 @@ export function createPlanJob(services: FuxiServices) {
     try {
       const digest = createHash('sha256').update(JSON.stringify(job.tasks)).digest('base64url');
       const finished = job.retryOf === undefined ? undefined : await takeOverFinished(pangu, { runId, from: job.retryOf, digest });
-      const stages = await planStages(pangu, job);
+      const ofDocument = await planStages(pangu, Object.values(job.tasks));
       for (const name of job.order) await assertDestinationIsFree(services, job, job.tasks[name]!);
       const tasks: Record<string, PlannedTask> = {};
+      const stages: Record<string, Task[]> = {};
       for (const name of job.order) {
         const task = job.tasks[name]!;
         if (finished && Object.hasOwn(finished.done, name)) {
           tasks[name] = finished.planned[name]!;
           continue;
         }
-        for (const output of outputsOf<OneDestination>(task.output).keys())
-          await pangu.mkdir(outputDirectory(runId, name, output), { recursive: true });
+        await makeDirectories(pangu, runId, task);
         const sideInputs = await planSideInputs(services, runId, task);
-        const stage = stages.get(name);
+        const stage = ofDocument.get(name);
         const planned = {
           ...(stage
             ? { ...stage, ...(await keepFacts(pangu, taskDirectory(runId, name), stage)) }
             : await planTask(services, runId, job, task, tasks)),
           ...fixedInstances(task, finished),
+          ...(sideInputs ? { sideInputs } : {}),
         };
         if (task.gang && planned.instances > INSTANCES_IN_JOB_MAX)
           throw refuse(
             'InvalidJob',
             `task ${name} is a gang of ${planned.instances} instances; at most ${INSTANCES_IN_JOB_MAX} can start at once`,
           );
-        tasks[name] = { ...planned, ...(sideInputs ? { sideInputs } : {}) };
+        tasks[name] = planned;
+        const cut = await cutTask(services, runId, task, planned);
+        if (cut.stages) {
+          stages[name] = cut.stages;
+          for (const each of cut.stages) await makeDirectories(pangu, runId, each);
+          Object.assign(tasks, Object.fromEntries(await planStages(pangu, cut.stages)));
+        }
+        if (cut.notes.length > 0) tasks[name] = { ...tasks[name]!, notes: [...(planned.notes ?? []), ...cut.notes] };
         heartbeat(name);
       }
-      return { runId, tasks, digest, ...(finished ? { finished: { done: finished.done, repairs: finished.repairs } } : {}) };
+      return {
+        runId,
+        tasks,
+        digest,
+        ...(Object.keys(stages).length > 0 ? { stages } : {}),
+        ...(finished ? { finished: { done: finished.done, repairs: finished.repairs } } : {}),
+      };
     } catch (error) {
       throw explainPangu(error, 'planning');
     }
   };
+}
+
+async function makeDirectories(pangu: PanguClient, runId: string, { name, output }: Task): Promise<void> {
+  for (const place of outputsOf<OneDestination>(output).keys()) await pangu.mkdir(outputDirectory(runId, name, place), { recursive: true });
 }
 
 /** A finished task has written its output for a certain number of readers. */

@@ -1,8 +1,9 @@
 import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../services/base/in-parallel.ts';
-import type { Job } from '../../services/fuxi/core/document.ts';
+import type { Task } from '../../services/fuxi/core/document.ts';
 import { isObject } from '../../services/fuxi/core/object-path.ts';
 import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
+import { isShared } from '../../services/fuxi/core/shared-path.ts';
 import { factsOf, type InputFile, type Range } from '../../services/fuxi/core/splits.ts';
 import { rangesOfPart, stageProblem, tablesOfStage } from '../../services/fuxi/core/stage-part.ts';
 import type { QueryPlan, QueryTablePlan } from '../../services/fuxi/query-contract.ts';
@@ -14,11 +15,11 @@ import { LOCATED_AT_ONCE, locate } from './find-input.ts';
  * Plans the tasks that run stages of a query. The query was planned before, but the job must fit to that plan, and each instance should run near its files.
  * Failures: InvalidJob.
  */
-export async function planStages(pangu: PanguClient, job: Job): Promise<Map<string, PlannedTask>> {
+export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Promise<Map<string, PlannedTask>> {
   const plans = new Map<string, QueryPlan>();
   const located = new Map<QueryTablePlan, InputFile['chunks'][]>();
   const planned = new Map<string, PlannedTask>();
-  for (const { name, program, instances, input } of Object.values(job.tasks)) {
+  for (const { name, program, instances, input } of tasks) {
     if (!('operator' in program && program.operator === 'query')) continue;
     const path = program.plan;
     const plan = plans.get(path) ?? (JSON.parse(String(await pangu.readFile(path))) as QueryPlan);
@@ -55,7 +56,7 @@ async function locateFiles(pangu: PanguClient, { files, sizes }: QueryTablePlan)
     LOCATED_AT_ONCE,
     () => true,
     async ([i, path]) => {
-      if (!isObject(path) && sizes[i]! > 0) chunks[i] = await locate(pangu, path);
+      if (!isObject(path) && !isShared(path) && sizes[i]! > 0) chunks[i] = await locate(pangu, path);
       heartbeat(path);
     },
   );

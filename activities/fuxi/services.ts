@@ -1,6 +1,6 @@
 import type { SharedStore } from '../../services/fuxi/files-contract.ts';
 import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
-import type { SqlPlanner } from '../../services/fuxi/sql-contract.ts';
+import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ossFilesService } from '../../services/oss/files-contract.ts';
@@ -15,6 +15,7 @@ export interface FuxiServices {
   ossFiles: ServiceClient<typeof ossFilesService>;
   nuwa: Pick<NuwaClient, 'create' | 'transact'>;
   sql: SqlPlanner;
+  cutTask: CutTask;
   fuxiMaster: ServiceClient<typeof fuxiMasterService>;
   /** Set if the cluster requires signed jobs. */
   submitters?: Submitters;

@@ -1,6 +1,6 @@
 import { hasCode } from '../../services/base/errors.ts';
 import { SQL_CODES } from '../../services/odps/contract.ts';
-import type { PlannedQuery, QueryDocument } from '../../services/odps/query-contract.ts';
+import type { PlannedQuery, PlanRequest } from '../../services/odps/query-contract.ts';
 import { beating } from '../beating.ts';
 import { refuse } from '../fuxi/failures.ts';
 import type { OdpsServices } from './services.ts';
@@ -12,14 +12,14 @@ const PLAN_MS_MAX = 600_000;
  * Failures: SubmitterUnknown, and the codes of SqlError.
  */
 export function createPlanQuery({ odps, submitters }: OdpsServices) {
-  return async function planQuery({ id, query }: { id: string; query: QueryDocument }): Promise<PlannedQuery> {
+  return async function planQuery(request: PlanRequest): Promise<PlannedQuery> {
     if (submitters)
       throw refuse(
         'SubmitterUnknown',
         'this cluster must know who asks: use "feitian sql" or a Postgres client, which run large queries in the same way',
       );
     try {
-      return await beating(() => odps.plan({ id, query }, { timeoutMs: PLAN_MS_MAX }));
+      return await beating(() => odps.plan(request, { timeoutMs: PLAN_MS_MAX }));
     } catch (error) {
       if (hasCode(error, ...SQL_CODES)) throw refuse(error.code as never, error.reason, { cause: error });
       throw error;

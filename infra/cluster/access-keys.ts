@@ -7,7 +7,7 @@ import type { ClusterInfo } from './cluster-file.ts';
 import type { Layout } from './layout.ts';
 import { writePrivateFile } from './private-file.ts';
 
-type Operations = ('read' | 'write' | 'admin')[];
+type Operations = ('read' | 'write' | 'run' | 'admin')[];
 
 /**
  * The administrator's access keys: one for S3 clients, which may do everything with all buckets, and one for SQL clients. A pair that no longer works is replaced.
@@ -36,8 +36,10 @@ export async function ensureAccessKeys(
     };
     await ensure(s3KeyFile, { [OSS_SERVICE]: ['read', 'write', 'admin'] });
     const { accessKeyId, secretAccessKey } = await ensure(sqlKeyFile, {
-      pangu: ['read'],
-      [OSS_SERVICE]: ['read'],
+      pangu: ['read', 'write'],
+      // Shared directories and quota groups.
+      fuxi: ['read', 'run'],
+      [OSS_SERVICE]: ['read', 'write'],
       [ODPS_SERVICE]: ['read', 'write'],
     });
     writePrivateFile(sqlPasswordFile, secretAccessKey);

@@ -16,7 +16,7 @@ export class AccessKeyError extends FeitianError<(typeof ACCESS_KEY_CODES)[numbe
 }
 
 export const rightsSchema = z
-  .array(z.object({ resource: z.string(), operations: z.array(z.enum(['read', 'write', 'admin'])).min(1) }))
+  .array(z.object({ resource: z.string(), operations: z.array(z.enum(['read', 'write', 'run', 'admin'])).min(1) }))
   .min(1)
   .max(64);
 

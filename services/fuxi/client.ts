@@ -1,18 +1,24 @@
 /** What others use of Fuxi: they sign jobs, and read files as tables, exactly as the SQL of jobs does. */
 
+export { compressionOf } from './core/compression.ts';
+export { parseExactly, parseRounded } from './core/duckdb-json.ts';
 export { valueKind } from './core/function-values.ts';
 export type { KnownRanges } from './core/known-ranges.ts';
 export { inPartition } from './core/needed-parts.ts';
 export { queryTasks } from './core/query-tasks.ts';
+export { isShared, pathOnNode } from './core/shared-path.ts';
+export { type AskedTypes, withAskedTypes } from './core/unlike-samples.ts';
+export { findFiles } from './files/find-files.ts';
 export { findObjects } from './files/find-objects.ts';
 export { hiddenFor } from './files/hidden-files.ts';
 export { connectObjects } from './files/object-files.ts';
+export { SharedFiles } from './files/shared-files.ts';
 export { declareFunctions } from './functions/declare-functions.ts';
 export { type QueryLimit, queryLimit } from './query-limit.ts';
 export { FileInput, type Piece, type Storage } from './runner/input-files.ts';
+export { readSplits } from './runner/read-splits.ts';
 export { toJavaScript } from './runner/without-types.ts';
 export { jobChallenge, STATEMENT_MS, signedJob } from './sign-job.ts';
-export { askedTypes } from './sql/asked-types.ts';
 export { type Database, duckDbMessage, openDatabase, quoted, quotedName, withoutSql } from './sql/database.ts';
 export { castQuery, exactInParquet, exactRows } from './sql/exact-parquet.ts';
 export { LocalFiles, type UsedFiles } from './sql/local-files.ts';

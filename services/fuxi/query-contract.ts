@@ -36,7 +36,7 @@ export interface SqlFunction {
  * `[file index, first group, number of groups]`.
  */
 export interface QueryTablePlan extends SplitsFile {
-  format: 'csv' | 'json' | 'parquet';
+  format: 'csv' | 'json' | 'lines' | 'parquet';
   /** Of the files, in the order of `files`. */
   sizes: number[];
   /** Of JSON: the query reads all columns. So an object with a key that is in no column makes it fail. */

@@ -1,5 +1,6 @@
 import type { TableOptions, TableReading } from '../tables/contract.ts';
 import type { SplitsFile, TableFormat } from './contract.ts';
+import type { QueryPlan, QueryTablePlan } from './query-contract.ts';
 
 /** Files of an input, as the plan of a job lists them. */
 export interface TableInput extends Pick<SplitsFile, 'files' | 'versions'> {
@@ -7,6 +8,27 @@ export interface TableInput extends Pick<SplitsFile, 'files' | 'versions'> {
   format: TableFormat;
   options?: TableOptions;
 }
+
+/** The query of a task, with its input and side inputs. */
+export interface TaskQuery {
+  sql: string;
+  tables: {
+    name: string;
+    format: QueryTablePlan['format'];
+    files: { path: string; size: number; version?: string }[];
+    reading: TableReading;
+  }[];
+  /** How much each instance should read. */
+  partBytes: number;
+}
+
+/** Without a plan, one instance runs the query. The notes say why, unless it reads little. */
+export interface TaskStages {
+  plan?: QueryPlan;
+  notes: string[];
+}
+
+export type CutTask = (query: TaskQuery) => Promise<TaskStages>;
 
 /** What the plan of a job needs to know of its SQL. */
 export interface SqlPlanner {

@@ -30,8 +30,10 @@ export const queryHandlers = (
       await session.close();
     }
   },
-  plan: ({ id, query }) =>
-    engine.plan({ name: query.user, capabilities: [], may: () => true, quotaGroup: () => query.quotaGroup }, id, query),
+  plan(request) {
+    const { user, quotaGroup } = request.query;
+    return engine.plan({ name: user, capabilities: [], may: () => true, quotaGroup: () => quotaGroup }, request);
+  },
 });
 
 const userOf = (caller: CallContext['caller']): SqlUser => ({

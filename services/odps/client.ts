@@ -1,4 +1,5 @@
-/** What object storage uses of SQL: tables as other engines read them. */
+/** What others use of SQL: object storage shows tables to other engines, and jobs cut their queries into stages. */
 export { answerCatalogue } from './iceberg/answer-catalogue.ts';
 export { TABLES_BUCKET } from './iceberg/locations.ts';
 export { type ObjectsContext, openObject } from './iceberg/open-object.ts';
+export { createTaskCutter } from './stages/cut-task.ts';

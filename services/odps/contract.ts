@@ -3,7 +3,7 @@ import { FeitianError } from '../base/errors.ts';
 import { DEFAULT_GROUP, groupNameSchema } from '../fuxi/groups-contract.ts';
 import { defineService, idempotentMethod, streamMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';
-import { plannedQuerySchema, queryDocumentSchema } from './query-contract.ts';
+import { plannedQuerySchema, planRequestSchema } from './query-contract.ts';
 
 /** Open data processing service (ODPS): SQL over everything in the cluster. */
 export const SQL_CODES = [
@@ -83,11 +83,11 @@ export const odpsService = defineService(ODPS_SERVICE, {
       access: 'identified',
     }),
     /**
-     * Cuts a query into stages, for the workflow `odpsQuery`. It may read everything, so only services that may do so too can call this. `id`: of the workflow.
+     * Cuts a query into stages, for the workflow `odpsQuery`. It may read everything, so only services that may do so too can call this.
      * Errors: all of SqlError.
      */
     plan: idempotentMethod({
-      request: z.object({ id: z.string(), query: queryDocumentSchema }),
+      request: planRequestSchema,
       response: plannedQuerySchema,
       idempotent: true,
       access: { operation: 'admin', on: wholeOf('pangu') },

@@ -33,7 +33,16 @@ export const queryDocumentSchema = z.strictObject({
 });
 export type QueryDocument = z.output<typeof queryDocumentSchema>;
 
-/** Its workflow id. */
+export const planRequestSchema = z.object({
+  /** Of the workflow. */
+  id: z.string(),
+  query: queryDocumentSchema,
+  /** That stages have asked for, because a value was unlike the samples. By table and column. */
+  types: z.record(z.string(), z.record(z.string(), z.string())).optional(),
+});
+export type PlanRequest = z.output<typeof planRequestSchema>;
+
+/** The workflow id of the job that runs the stages. */
 export const stagesId = (queryId: string): string => `${queryId}-stages`;
 
 export const QUERY_PHASES = ['planning', 'running', 'done', 'failed', 'cancelled'] as const;

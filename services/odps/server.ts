@@ -37,7 +37,7 @@ export function startOdps(
   config: RoleConfig,
   log: Logger = createLogger({ role: ODPS_SERVICE }),
 ): Promise<RunningRole & { address: string; sql: string }> {
-  const { cluster, dataDir } = config;
+  const { cluster, dataDir, sharedDirectories = [] } = config;
   const { memoryMiB, inputMiB } = config.settings as OdpsSettings;
   return runRole(config, { service: ODPS_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, closing }) => {
     const [db, pangu] = [await openDatabase(), await openPangu()];
@@ -59,7 +59,7 @@ export function startOdps(
     const engine = await createSqlEngine({
       cluster,
       storage: countReads({ pangu, objects: async () => connectObjects(kuafu, cluster) }, (bytes) => metrics.readBytes.inc(bytes)),
-      files: { pangu, objects: kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`) },
+      files: { pangu, objects: kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`), sharedDirectories },
       store: createTableStore(db, pangu),
       scratchDirectory: join(dataDir, 'scratch'),
       memoryMiB,

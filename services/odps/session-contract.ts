@@ -2,7 +2,7 @@
 import type { DuckDBType, DuckDBValue } from '@duckdb/node-api';
 import type { Capability } from '../zhongkui/contract.ts';
 import type { StageProgress } from './contract.ts';
-import type { PlannedQuery, QueryDocument } from './query-contract.ts';
+import type { PlannedQuery, PlanRequest } from './query-contract.ts';
 
 /** Whoever asks, and what they may read and change. */
 export interface SqlUser {
@@ -53,6 +53,6 @@ export interface SqlEngine {
 }
 
 export interface QueryPlanner {
-  /** Cuts a query into stages, for the workflow with this id. Errors: SqlError. */
-  plan(user: SqlUser, id: string, query: QueryDocument): Promise<PlannedQuery>;
+  /** Cuts a query into stages. Errors: SqlError. */
+  plan(user: SqlUser, request: PlanRequest): Promise<PlannedQuery>;
 }

@@ -17,6 +17,13 @@ export const odps = pgSchema('odps');
 const time = (name: string) => timestamp(name, { withTimezone: true });
 const count = (name: string) => bigint(name, { mode: 'number' });
 
+/** All but the default one. The names of their tables begin with theirs (core/table-name.ts). */
+export const sqlSchemas = odps.table('schemas', {
+  /** In lower case. */
+  name: text('name').primaryKey(),
+  owner: text('owner').notNull(),
+});
+
 export const sqlTables = odps.table('tables', {
   /** In lower case. */
   name: text('name').primaryKey(),

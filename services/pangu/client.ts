@@ -51,6 +51,7 @@ export { type GlobEntry, glob } from './client/glob.ts';
 export { type SavedOutcome, saveChunks } from './client/save-chunks.ts';
 export { CHUNKS_TO_SAVE, type ChunkToSave } from './core/chunks-to-save.ts';
 export { matcherOf } from './core/glob-match.ts';
+export { patternBelow } from './core/glob-pattern.ts';
 export { pathResource } from './core/resources.ts';
 
 export interface PanguOptions {

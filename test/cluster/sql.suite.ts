@@ -33,7 +33,15 @@ export const sqlSuite = (cluster: () => TestCluster) =>
         { city: 'Rome', id: '89490200001234567801' },
         { city: 'Paris', id: '007' },
       ]);
+      await sql.unsafe(`copy (select 1 as n) to 'pangu://local${path}.copy.csv'`);
       await sql.end();
+    });
+
+    it('are only explained with --explain, and keep all columns with --json', async () => {
+      const ask = (...options: string[]) => feitian(['sql', ...options, '--dir', test.dir]);
+      expect((await ask('--explain', '-e', `from 'pangu://local${path}'`)).stdout).toContain('runs in this service');
+      expect((await ask('--explain', '-e', 'create table explained as select 1')).code).toBe(1);
+      expect(JSON.parse((await ask('--json', '-e', "select 2 a, 1 a, 'nan'::double c")).stdout)).toEqual([{ a: 2, a_1: 1, c: 'NaN' }]);
     });
 
     it('are answered in stages, also if rows between them are lost', async () => {

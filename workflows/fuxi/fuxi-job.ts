@@ -30,6 +30,7 @@ import { JobState, RERUN_SHARD } from '../../services/fuxi/core/job-state.ts';
 import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, SHARDS_AT_ONCE, shardsOf } from '../../services/fuxi/core/shards.ts';
 import { inputOf, outputOf } from '../../services/fuxi/core/task-ends.ts';
+import { withStages } from '../../services/fuxi/core/task-stages.ts';
 import { withTypesOf } from '../../services/fuxi/core/unlike-samples.ts';
 import { joinWinners, replaceWinners } from '../../services/fuxi/core/winners.ts';
 import { invalidDocument } from '../invalid-document.ts';
@@ -145,7 +146,8 @@ interface Running {
 
 class JobRun {
   readonly state: JobState;
-  readonly #job: Job;
+  /** With the stages of its queries, once it is planned. */
+  #job: Job;
   readonly #document: unknown;
   #planned: PlannedJob | undefined;
   readonly #running = new Set<Running>();
@@ -223,6 +225,7 @@ class JobRun {
     this.show();
     const planned = await this.#planForThisRun();
     this.#planned = planned;
+    this.#job = withStages(this.#job, planned.stages);
     const instances = Object.values(planned.tasks).reduce((sum, task) => sum + task.instances, 0);
     this.#hasTasksInJob = this.#timersWait && instances <= INSTANCES_IN_JOB_MAX;
     this.state.planned(planned, Date.now());

@@ -5,6 +5,7 @@
 import {
   isCancellation,
   ParentClosePolicy,
+  patched,
   proxyActivities,
   setCurrentDetails,
   setHandler,
@@ -16,17 +17,26 @@ import type { Activities } from '../../activities/index.ts';
 import { codeBlock } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import type { JobResult } from '../../services/fuxi/contract.ts';
-import { type QueryDocument, type QueryProgress, queryDocumentSchema, stagesId } from '../../services/odps/query-contract.ts';
+import { withAskedTypes } from '../../services/fuxi/core/unlike-samples.ts';
+import {
+  type PlanRequest,
+  type QueryDocument,
+  type QueryProgress,
+  queryDocumentSchema,
+  stagesId,
+} from '../../services/odps/query-contract.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../fuxi/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
-import { explained } from '../root-of.ts';
+import { explained, rootOf } from '../root-of.ts';
 
 const { planQuery } = proxyActivities<Activities>({
   startToCloseTimeout: '10 minutes',
   heartbeatTimeout: '30 seconds',
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
 });
+
+type Enter = (phase: QueryProgress['phase']) => void;
 
 export async function odpsQuery(document: unknown): Promise<JobResult> {
   const parsed = queryDocumentSchema.safeParse(document);
@@ -38,7 +48,7 @@ export async function odpsQuery(document: unknown): Promise<JobResult> {
     { key: SEARCH_ATTRIBUTE_KEYS.user, value: query.user },
     { key: SEARCH_ATTRIBUTE_KEYS.quotaGroup, value: query.quotaGroup },
   ]);
-  const enter = (phase: QueryProgress['phase']): void => {
+  const enter: Enter = (phase) => {
     progress.phase = phase;
     setCurrentDetails([`**${phase}**`, '', ...codeBlock([query.sql, ...progress.notes].join('\n\n'))].join('\n'));
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
@@ -54,10 +64,11 @@ export async function odpsQuery(document: unknown): Promise<JobResult> {
   }
 }
 
-async function run(query: QueryDocument, progress: QueryProgress, enter: (phase: QueryProgress['phase']) => void): Promise<JobResult> {
+/** Large files are only looked at in part. If a stage finds a value of another type, the query is planned again with that type. */
+async function run(query: QueryDocument, progress: QueryProgress, enter: Enter, types?: PlanRequest['types']): Promise<JobResult> {
   const { workflowId } = workflowInfo();
-  const { job, notes } =
-    query.planned ?? (await planQuery.executeWithOptions({ summary: 'cut the query into stages' }, [{ id: workflowId, query }]));
+  const request = { id: workflowId, query, ...(types ? { types } : {}) };
+  const { job, notes } = query.planned ?? (await planQuery.executeWithOptions({ summary: 'cut the query into stages' }, [request]));
   progress.notes = notes;
   const handle = await startChild('fuxiJob', {
     workflowId: stagesId(workflowId),
@@ -67,5 +78,13 @@ async function run(query: QueryDocument, progress: QueryProgress, enter: (phase:
   });
   progress.job = { workflowId: handle.workflowId, runId: handle.firstExecutionRunId };
   enter('running');
-  return (await handle.result()) as JobResult;
+  try {
+    return (await handle.result()) as JobResult;
+  } catch (error) {
+    // The service that has planned a query does this itself.
+    const more = query.planned ? undefined : withAskedTypes(types ?? {}, rootOf(error).message);
+    if (!more || !patched('plan-with-asked-types')) throw error;
+    enter('planning');
+    return run(query, progress, enter, more);
+  }
 }

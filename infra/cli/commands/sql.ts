@@ -14,6 +14,7 @@ interface SqlOptions extends VerbOptions {
   execute?: string;
   file?: string;
   csv?: boolean;
+  explain?: boolean;
   quotaGroup?: string;
 }
 
@@ -30,12 +31,13 @@ export function register(program: Command): void {
   )
     .option('-e, --execute <sql>', 'run these statements')
     .addOption(new Option('-f, --file <file>', 'run the statements in a file; - reads standard input').conflicts('execute'))
+    .option('--explain', 'show what each query would read and how it would run; nothing runs')
     .option('--quota-group <name>', 'run the queries in this quota group')
     .addOption(new Option('--csv', 'print the result as CSV').conflicts('json'))
     .action(action(run));
 }
 
-async function run({ dir, execute, file, csv, json, quotaGroup }: SqlOptions): Promise<void> {
+async function run({ dir, execute, file, csv, json, explain, quotaGroup }: SqlOptions): Promise<void> {
   const format: SqlFormat = json ? 'json' : csv ? 'csv' : 'table';
   // A program that writes to the command expects no shell.
   const text = execute ?? (file !== undefined || !process.stdin.isTTY ? await readTextInput(file ?? '-') : undefined);
@@ -45,7 +47,7 @@ async function run({ dir, execute, file, csv, json, quotaGroup }: SqlOptions): P
   await inCluster(dir, async (member) => {
     const odps = member.kuafu.service(odpsService, `nuwa://${member.cluster.name}/${ODPS_SERVICE}/`);
     const files = new LocalFiles(odps, (text) => process.stderr.write(`feitian: ${text}\n`));
-    const asking: Asking = { odps, files, format, ...(quotaGroup === undefined ? {} : { quotaGroup }) };
+    const asking: Asking = { odps, files, format, isExplained: explain === true, ...(quotaGroup === undefined ? {} : { quotaGroup }) };
     try {
       if (text === undefined) return await (await import('../ui/sql/open-shell.ts')).openShell(member, asking);
       await untilInterrupted(async (signal) => {

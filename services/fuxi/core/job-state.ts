@@ -13,6 +13,7 @@ import { type Job, publishedOutput, type Task } from './document.ts';
 import { holdsInput } from './holds-input.ts';
 import type { FinishedTasks, PlannedJob, TaskPublication } from './planned-job.ts';
 import { noProgress, sumProgress } from './progress.ts';
+import { withStages } from './task-stages.ts';
 
 const DECISIONS_MAX = 500;
 
@@ -24,7 +25,10 @@ export class JobState {
   readonly decisions: Decision[] = [];
   #notes: string[] = [];
   readonly #pausedTasks = new Set<string>();
-  readonly #job: Job;
+  /** As its document has it. */
+  readonly #written: Job;
+  /** With the stages of its queries, once it is planned. */
+  #job: Job;
   readonly #startedAtMs: number;
   /** The latest progress of each TaskMaster, by task and shard. */
   readonly #reports = new Map<string, Map<number, TaskProgress>>();
@@ -37,6 +41,7 @@ export class JobState {
   #failure: string | undefined;
 
   constructor(job: Job, nowMs: number) {
+    this.#written = job;
     this.#job = job;
     this.#startedAtMs = nowMs;
     this.priority = job.priority;
@@ -46,6 +51,7 @@ export class JobState {
 
   planned(planned: PlannedJob, nowMs: number): void {
     this.#plannedAtMs = nowMs;
+    this.#job = withStages(this.#written, planned.stages);
     const tasks: JobPlan['tasks'] = {};
     for (const name of this.#job.order) {
       const { resources } = this.#job.tasks[name]!;
@@ -101,7 +107,9 @@ export class JobState {
 
   /** What a retry can take over if this run fails. */
   done(): FinishedTasks['done'] {
-    return Object.fromEntries([...this.#winners].map(([task, winners]) => [task, { winners, progress: this.#taskProgress(task) }]));
+    // A retry cuts a query anew, so its stages can be others.
+    const written = [...this.#winners].filter(([task]) => this.#written.order.includes(task));
+    return Object.fromEntries(written.map(([task, winners]) => [task, { winners, progress: this.#taskProgress(task) }]));
   }
 
   published(nowMs: number): void {
@@ -169,7 +177,7 @@ export class JobState {
   publications(): TaskPublication[] {
     return this.#outputs().map((output) => ({
       ...output,
-      ...(output.overwrite && holdsInput(this.#job, output.directory) ? { useTrash: true } : {}),
+      ...(output.overwrite && holdsInput(this.#written, output.directory) ? { useTrash: true } : {}),
       winners: this.winners(output.task),
     }));
   }

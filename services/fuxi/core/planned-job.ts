@@ -1,4 +1,5 @@
 import type { SideInputs, Splits, TaskProgress, Winners } from '../contract.ts';
+import type { Task } from './document.ts';
 
 /** What is known about the input of each instance. All lists are empty if it reads no files. */
 export interface InstanceFacts {
@@ -28,6 +29,8 @@ export interface PlannedJob {
   tasks: Record<string, PlannedTask>;
   /** The digest of the tasks as the document has them. A failed run keeps its files only if its plan has this. */
   digest?: string;
+  /** The tasks that run in the place of a task with SQL, by its name (task-stages.ts). */
+  stages?: Record<string, Task[]>;
   /** What a retry has taken over from the failed run. */
   finished?: Pick<FinishedTasks, 'done' | 'repairs'>;
 }

@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import type { TableFormat } from '../contract.ts';
-import type { QueryPlan } from '../query-contract.ts';
+import type { QueryPlan, QueryStage } from '../query-contract.ts';
 import type { jobSchema } from './document.ts';
 
 type Document = z.input<typeof jobSchema>;
@@ -11,6 +11,13 @@ export interface QueryDestination {
   filePattern: string;
   format: TableFormat;
   overwrite?: boolean;
+}
+
+/** The stages that a stage reads, and how their rows come to it. */
+export function stagesRead({ reads }: QueryStage): { name: string; by: 'broadcast' | 'hash' }[] {
+  const read = Object.values(reads).flatMap((each) => ('stage' in each ? [each] : []));
+  const isBroadcast = (name: string): boolean => read.some(({ stage, rows }) => stage === name && rows === 'all');
+  return [...new Set(read.map(({ stage }) => stage))].map((name) => ({ name, by: isBroadcast(name) ? 'broadcast' : 'hash' }));
 }
 
 /** The part of a job document that runs the stages of a query. @param path of the plan in Pangu */
@@ -24,17 +31,15 @@ export function queryTasks(
     const run = { operator: 'query', options: { plan: path, stage: name } };
     return [name, { run, instances: instances === 'all' ? partitions : 1, resources }];
   });
-  const pipes = stages.flatMap(({ name, reads }) => {
-    const read = Object.values(reads).flatMap((each) => ('stage' in each ? [each] : []));
-    return [...new Set(read.map(({ stage }) => stage))].map((stage): Pipe => {
-      const isBroadcast = read.some((each) => each.stage === stage && each.rows === 'all');
-      return {
-        source: { accessPoint: `${stage}:output` },
-        destination: { accessPoint: `${name}:input` },
-        shuffle: isBroadcast ? 'broadcast' : 'hash',
-      };
-    });
-  });
+  const pipes = stages.flatMap((stage) =>
+    stagesRead(stage).map(
+      ({ name, by }): Pipe => ({
+        source: { accessPoint: `${name}:output` },
+        destination: { accessPoint: `${stage.name}:input` },
+        shuffle: by,
+      }),
+    ),
+  );
   const last: Pipe = { source: { accessPoint: `${stages.at(-1)!.name}:output` }, destination: result };
   return { tasks: Object.fromEntries(tasks), pipes: [...pipes, last] };
 }

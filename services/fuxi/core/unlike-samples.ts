@@ -7,20 +7,40 @@
 export const unlikeSamples = (what: string, types: Readonly<Record<string, string>>, input: string): string =>
   `${what}, unlike the samples of the files. What helps is "table": ${JSON.stringify({ types })} beside the "format" of ${input}`;
 
-const ADVICE = /What helps is "table": (\{.*\}) beside the "format" of (\w+)$/s;
+const ADVICE = /What helps is "table": (\{.*\}) beside the "format" of (.+)$/s;
+
+/** The types that such a failure asks for. @returns undefined for any other failure */
+function askedTypes(failure: string): { table: string; types: Record<string, string> } | undefined {
+  const [, advice, table] = ADVICE.exec(failure) ?? [];
+  return advice === undefined ? undefined : { table: table!, ...(JSON.parse(advice) as { types: Record<string, string> }) };
+}
+
+/** By table and column. */
+export type AskedTypes = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+/** Adds the types that a failure asks for. @returns undefined if it asks for none that are new */
+export function withAskedTypes(known: AskedTypes, failure: string): AskedTypes | undefined {
+  const { table = '', types = {} } = askedTypes(failure) ?? {};
+  if (Object.entries(types).every(([column, type]) => known[table]?.[column] === type)) return undefined;
+  return { ...known, [table]: { ...known[table], ...types } };
+}
+
+/** The same failure for a table that people know by another name. */
+export const ofTable = (failure: string, table: string): string =>
+  failure.replace(ADVICE, (_, advice: string) => `What helps is "table": ${advice} beside the "format" of ${table}`);
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** @returns the document with the types that a failure of `task` asks for; undefined if it asks for none */
+/** @returns the document with the types that a failure of `task`, or of a stage of it, asks for; undefined if no pipe can get them */
 export function withTypesOf(document: unknown, task: string, failure: string): unknown {
-  const [, table, input] = ADVICE.exec(failure) ?? [];
-  if (table === undefined) return undefined;
-  const { types } = JSON.parse(table) as { types: Fields };
-  const { pipes } = document as { pipes: { source: Fields; destination: Fields }[] };
+  const asked = askedTypes(failure);
+  if (!asked) return undefined;
+  const { pipes = [] } = document as { pipes?: { source: Fields; destination: Fields }[] };
+  const accessPoint = `${task.split('.')[0]}:${asked.table}`;
   const corrected = pipes.map((pipe) => {
-    if (pipe.destination.accessPoint !== `${task}:${input}` || pipe.source.filePattern === undefined) return pipe;
+    if (pipe.destination.accessPoint !== accessPoint || pipe.source.filePattern === undefined) return pipe;
     const given = pipe.source.table as { types?: Fields } | undefined;
-    return { ...pipe, source: { ...pipe.source, table: { ...given, types: { ...given?.types, ...types } } } };
+    return { ...pipe, source: { ...pipe.source, table: { ...given, types: { ...given?.types, ...asked.types } } } };
   });
-  return { ...(document as Fields), pipes: corrected };
+  return corrected.some((pipe, i) => pipe !== pipes[i]) ? { ...(document as Fields), pipes: corrected } : undefined;
 }

@@ -2,7 +2,10 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { hasCode } from '../../base/errors.ts';
+import { FuxiError } from '../contract.ts';
 import { partOfTable } from '../core/stage-part.ts';
+import { ofTable } from '../core/unlike-samples.ts';
 import { declareFunctions } from '../functions/declare-functions.ts';
 import type { QueryTablePlan } from '../query-contract.ts';
 import { quotedName } from './database.ts';
@@ -29,8 +32,8 @@ export async function makeStageTables(connection: DuckDBConnection, run: StageRu
       continue;
     }
     const part = partOfTable(plan.tables[read.table]!, stage, run.order.instance);
-    const isParquet = part.format === 'parquet';
-    tables.push(await (isParquet ? openParquetPart(connection, name, part, run, used) : openText(connection, name, part, run, own)));
+    if (part.format === 'parquet') tables.push(await openParquetPart(connection, name, part, run, used));
+    else tables.push(failingAs(read.table, await openText(connection, name, part, run, own)));
   }
   const sparse = tables.some((table) => 'choose' in table);
   const reads = sparse ? await planReads(connection, run, tables) : undefined;
@@ -45,6 +48,15 @@ export async function makeStageTables(connection: DuckDBConnection, run: StageRu
     await parts.fetch();
   }
 }
+
+/** A stage has short names for its tables. A failure must have the name that the query has. */
+const failingAs = (name: string, table: SourceTable): SourceTable => ({
+  ...table,
+  fill: (counts) =>
+    table.fill(counts).catch((error) => {
+      throw hasCode(error, 'InputCorrupt') ? new FuxiError('InputCorrupt', ofTable(error.reason, name), { cause: error }) : error;
+    }),
+});
 
 async function planReads(
   connection: DuckDBConnection,

@@ -1,5 +1,6 @@
 /** Statements that change tables. */
 import type { FileFormat } from './format-of-name.ts';
+import type { FileReading } from './read-file-options.ts';
 
 /** A part of the text of a statement: a query or an expression. DuckDB's parser checks it. */
 export interface Part {
@@ -51,7 +52,10 @@ export type Change =
       columns?: string[];
       isByName: boolean;
       query: Part;
+      /** If the query is only `values (…), (…)`. */
+      rows?: Part[][];
     }
+  | { kind: 'create index'; table: string }
   | { kind: 'delete'; table: string; alias?: string; where?: Part }
   | { kind: 'update'; table: string; alias?: string; set: { column: string; value: Part }[]; where?: Part }
   | { kind: 'truncate'; table: string }
@@ -63,7 +67,9 @@ export type Change =
   | { kind: 'rename table'; table: string; to: string }
   | { kind: 'create view'; table: string; isLenient: boolean; replaces: boolean; query: Part }
   | ({ kind: 'copy to' } & ({ query: Part } | { table: string; columns?: string[] }) & CopyTarget)
-  | { kind: 'copy from'; table: string; columns?: string[]; path: string }
+  | { kind: 'copy from'; table: string; columns?: string[]; files: FileReading }
+  | { kind: 'create schema'; name: string; isLenient: boolean }
+  | { kind: 'drop schema'; name: string; isLenient: boolean }
   | { kind: 'comment'; table: string; column?: string; text: string | null }
   | ({ kind: 'create function'; replaces: boolean } & FunctionDefinition)
   | { kind: 'drop function'; name: string; isLenient: boolean };

@@ -7,7 +7,8 @@ import type { Part } from './change.ts';
  */
 export class ComposedSql {
   readonly #original: string;
-  readonly #parts: { at: number; start: number; length: number }[] = [];
+  /** Offsets in `sql` and in the original. */
+  readonly #parts: { at: number; start: number; end: number }[] = [];
   sql = '';
 
   constructor(original: string) {
@@ -16,10 +17,8 @@ export class ComposedSql {
 
   add(...pieces: (string | Part)[]): this {
     for (const piece of pieces) {
-      const text = typeof piece === 'string' ? piece : this.#original.slice(piece.start, piece.end);
-      if (typeof piece !== 'string')
-        this.#parts.push({ at: lengthOf(this.sql), start: lengthOf(this.#original.slice(0, piece.start)), length: lengthOf(text) });
-      this.sql += text;
+      if (typeof piece !== 'string') this.#parts.push({ at: this.sql.length, ...piece });
+      this.sql += typeof piece === 'string' ? piece : this.#original.slice(piece.start, piece.end);
     }
     return this;
   }
@@ -28,12 +27,10 @@ export class ComposedSql {
   relocated(error: unknown): unknown {
     if (!(error instanceof SqlError) || typeof error.details.position !== 'number') return error;
     const { position, ...details } = error.details;
-    const offset = Number(position) - 1;
-    const part = this.#parts.find(({ at, length }) => at <= offset && offset <= at + length);
-    const place = part ? { position: offset - part.at + part.start + 1 } : {};
+    // People and DuckDB count characters, and strings count the two halves of some of them.
+    const offset = [...this.sql].slice(0, Number(position) - 1).join('').length;
+    const part = this.#parts.find(({ at, start, end }) => at <= offset && offset <= at + end - start);
+    const place = part ? { position: [...this.#original.slice(0, part.start + offset - part.at)].length + 1 } : {};
     return new SqlError(error.code, error.reason, { cause: error, details: { ...details, ...place } });
   }
 }
-
-/** People and DuckDB count characters, and strings count the two halves of some of them. */
-const lengthOf = (text: string): number => [...text].length;

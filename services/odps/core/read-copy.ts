@@ -1,6 +1,7 @@
 import type { Change, CopyTarget } from './change.ts';
 import { type FileFormat, formatOfName } from './format-of-name.ts';
-import { tableName } from './read-row-change.ts';
+import { readCopySource, readFlag, readFormat, readPath, readText } from './read-file-options.ts';
+import { tableName } from './table-name.ts';
 import type { TokenReader } from './token-reader.ts';
 
 /** By the names that people use: DuckDB's own name, what the value is, and which formats have it. */
@@ -32,14 +33,7 @@ export function readCopy(reader: TokenReader): Change {
   const named = columns ? { table, columns } : { table };
   if (reader.accept('to')) return { kind: 'copy to', ...named, ...readTarget(reader) };
   reader.expect('from');
-  const path = readPath(reader);
-  if (reader.next) reader.refuse('copy from takes no options: how a file is read is found out');
-  return { kind: 'copy from', ...named, path };
-}
-
-function readPath(reader: TokenReader): string {
-  if (reader.next?.kind !== 'string') reader.fail("a path such as 'pangu://local/x.csv'");
-  return reader.take().value;
+  return { kind: 'copy from', ...named, files: readCopySource(reader) };
 }
 
 function readTarget(reader: TokenReader): CopyTarget {
@@ -64,21 +58,3 @@ function readTarget(reader: TokenReader): CopyTarget {
   for (const check of checks) check();
   return { path, ...given };
 }
-
-function readFormat(reader: TokenReader): FileFormat {
-  const format = reader.next?.value.toLowerCase();
-  if (format !== 'csv' && format !== 'json' && format !== 'parquet') return reader.fail('csv, json or parquet');
-  reader.take();
-  return format;
-}
-
-function readFlag(reader: TokenReader): boolean {
-  if (reader.sees(',', ')')) return true;
-  const word = reader.take().value.toLowerCase();
-  return (
-    ['true', 'on', '1'].includes(word) || (!['false', 'off', '0'].includes(word) && reader.refuse('true or false is expected before this'))
-  );
-}
-
-const readText = (reader: TokenReader): string =>
-  reader.next?.kind === 'string' || reader.next?.kind === 'word' ? reader.take().value : reader.fail('a text');

@@ -1,13 +1,14 @@
 import type { Change, ColumnDefinition } from './change.ts';
 import { readDropFunction, readFunction } from './read-function.ts';
-import { tableName } from './read-row-change.ts';
-import type { TokenReader } from './token-reader.ts';
+import { columnOfTable, schemaName, tableName } from './table-name.ts';
+import { is, type TokenReader } from './token-reader.ts';
+
+export const NO_INDEXES = 'there are no indexes: queries leave out files by the values that these have';
 
 /** What other databases have beside tables and views. */
 const UNKNOWN_THINGS: Readonly<Record<string, string>> = {
-  index: 'there are no indexes: queries leave out files by the values that these have',
-  unique: 'there are no indexes: queries leave out files by the values that these have',
-  schema: 'there are no schemas: all tables are in one',
+  index: NO_INDEXES,
+  unique: 'tables have no keys: rows are not compared with each other',
   temp: 'there are no temporary tables: use with, or drop the table afterwards',
   temporary: 'there are no temporary tables: use with, or drop the table afterwards',
 };
@@ -28,6 +29,9 @@ const CONSTRAINTS: Readonly<Record<string, string>> = {
 export function readCreate(reader: TokenReader): Change {
   const replaces = reader.accept('or', 'replace');
   if (reader.accept('function')) return { kind: 'create function', replaces, ...readFunction(reader) };
+  if (!replaces && reader.accept('index')) return readIndex(reader);
+  if (!replaces && reader.accept('schema'))
+    return { kind: 'create schema', isLenient: reader.accept('if', 'not', 'exists'), name: schemaName(reader) };
   refuseWord(reader, UNKNOWN_THINGS);
   const isView = reader.accept('view');
   if (!isView) reader.expect('table');
@@ -43,6 +47,14 @@ export function readCreate(reader: TokenReader): Change {
   if (columns) return { kind: 'create table', table, isLenient, columns, partitionedBy };
   if (!reader.accept('as')) reader.fail(partitionedBy.length > 0 ? 'as and a query' : 'a list of columns, or as and a query');
   return { kind: 'create table as', table, isLenient, partitionedBy, query: reader.part('a query') };
+}
+
+/** pandas makes one for each table that it writes. */
+function readIndex(reader: TokenReader): Change {
+  while (!reader.accept('on')) reader.take();
+  const table = tableName(reader);
+  reader.part('a list of columns');
+  return { kind: 'create index', table };
 }
 
 function readColumn(reader: TokenReader): ColumnDefinition {
@@ -65,6 +77,11 @@ function readPartitionColumn(reader: TokenReader, columns: ColumnDefinition[] | 
 
 export function readDrop(reader: TokenReader): Change {
   if (reader.accept('function')) return readDropFunction(reader);
+  if (reader.accept('schema')) {
+    const change: Change = { kind: 'drop schema', isLenient: reader.accept('if', 'exists'), name: schemaName(reader) };
+    if (reader.sees('cascade')) reader.refuse('only an empty schema can be dropped: drop its tables first');
+    return change;
+  }
   refuseWord(reader, UNKNOWN_THINGS);
   const isView = reader.accept('view');
   if (!isView) reader.expect('table');
@@ -76,7 +93,7 @@ export function readAlter(reader: TokenReader): Change {
   reader.expect('table');
   const table = tableName(reader);
   if (reader.accept('rename')) {
-    if (reader.accept('to')) return { kind: 'rename table', table, to: tableName(reader) };
+    if (reader.accept('to')) return { kind: 'rename table', table, to: newName(reader, table) };
     reader.accept('column');
     const column = reader.columnName();
     reader.expect('to');
@@ -93,18 +110,22 @@ export function readAlter(reader: TokenReader): Change {
   return { kind: 'drop column', table, isLenient, column: reader.columnName() };
 }
 
+/** Without a schema, the table stays in its own. */
+function newName(reader: TokenReader, table: string): string {
+  const schema = is(reader.rest[1], '.') ? '' : table.slice(0, table.indexOf('.') + 1);
+  return schema + tableName(reader);
+}
+
 /** `comment on table t is 'text'`, and the same for a view or a column `t.a`. */
 export function readComment(reader: TokenReader): Change {
   reader.expect('on');
   const isColumn = reader.accept('column');
   if (!isColumn && !reader.accept('view')) reader.expect('table');
-  const table = isColumn ? reader.name().toLowerCase() : tableName(reader);
-  if (isColumn) reader.expect('.');
-  const column = isColumn ? reader.columnName() : undefined;
+  const about = isColumn ? columnOfTable(reader) : { table: tableName(reader) };
   reader.expect('is');
   if (reader.next?.kind !== 'string' && !reader.sees('null')) reader.fail('a text or null');
   const { kind, value } = reader.take();
-  return { kind: 'comment', table, ...(column !== undefined && { column }), text: kind === 'string' ? value : null };
+  return { kind: 'comment', ...about, text: kind === 'string' ? value : null };
 }
 
 function refuseWord(reader: TokenReader, reasons: Readonly<Record<string, string>>): void {

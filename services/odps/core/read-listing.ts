@@ -1,26 +1,32 @@
-import { sqlTokens, type Token } from './sql-tokens.ts';
-import { is } from './token-reader.ts';
+import { sqlTokens } from './sql-tokens.ts';
+import { tableName } from './table-name.ts';
+import { is, refuseIn, TokenReader } from './token-reader.ts';
 
 export interface Listing {
-  kind: 'tables' | 'all tables' | 'columns' | 'partitions' | 'versions' | 'definition' | 'functions' | 'function definition';
-  /** Or function, in lower case. */
-  table: string;
+  kind: 'tables' | 'all tables' | 'schemas' | 'columns' | 'partitions' | 'versions' | 'definition' | 'functions' | 'function definition';
+  /** Of the table or function in the catalogue. Empty for lists of all. */
+  name: string;
 }
 
-/** An empty word stands for the name of a table. */
-const FORMS: readonly [Listing['kind'], string][] = [
-  ['tables', 'show tables'],
-  ['all tables', 'show all tables'],
-  ['functions', 'show functions'],
-  ['function definition', 'show create function '],
-  ['partitions', 'show partitions '],
-  ['versions', 'show versions '],
-  ['definition', 'show create table '],
-  ['definition', 'show create view '],
-  ['columns', 'describe '],
-  ['columns', 'desc '],
-  ['columns', 'show '],
-];
+const LISTS: Readonly<Record<string, Listing['kind']>> = {
+  'show tables': 'tables',
+  'show all tables': 'all tables',
+  'show schemas': 'schemas',
+  'show functions': 'functions',
+};
+/** A name follows these words. */
+const BEFORE_NAMES: Readonly<Record<string, Listing['kind']>> = {
+  'show create function': 'function definition',
+  'show partitions': 'partitions',
+  'show versions': 'versions',
+  'show create table': 'definition',
+  'show create view': 'definition',
+  describe: 'columns',
+  desc: 'columns',
+  show: 'columns',
+};
+/** The kinds of its tokens. */
+const NAME = /^(word|quoted)( \. (word|quoted)){0,2}$/;
 
 /** Reads statements that ask about tables and functions. @returns undefined for all others */
 export function readListing(sql: string): Listing | undefined {
@@ -28,11 +34,11 @@ export function readListing(sql: string): Listing | undefined {
   if (!/show|desc/i.test(sql)) return undefined;
   const tokens = sqlTokens(sql);
   while (is(tokens.at(-1), ';')) tokens.pop();
-  const form = FORMS.find(([, words]) => {
-    const wanted = words.split(' ');
-    return wanted.length === tokens.length && wanted.every((word, i) => (word === '' ? isName(tokens[i]!) : is(tokens[i], word)));
-  });
-  return form && { kind: form[0], table: tokens.at(-1)!.value.toLowerCase() };
+  for (const [words, kind] of Object.entries({ ...LISTS, ...BEFORE_NAMES })) {
+    const reader = new TokenReader(tokens, refuseIn(sql));
+    if (!reader.accept(...words.split(' '))) continue;
+    const rest = reader.rest.map((token) => (is(token, '.') ? '.' : token.kind)).join(' ');
+    if (words in LISTS ? rest === '' : NAME.test(rest)) return { kind, name: rest === '' ? '' : tableName(reader) };
+  }
+  return undefined;
 }
-
-const isName = ({ kind }: Token): boolean => kind === 'word' || kind === 'quoted';

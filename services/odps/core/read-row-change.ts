@@ -1,15 +1,10 @@
 import type { Change, Part, PartitionChoice } from './change.ts';
-import { is, type TokenReader } from './token-reader.ts';
+import type { Token } from './sql-tokens.ts';
+import { tableName } from './table-name.ts';
+import { is, TokenReader } from './token-reader.ts';
 
 /** With these words a query in brackets begins, and not a list of columns. */
 const QUERIES = ['select', 'from', 'with', 'values', '('];
-
-/** Tables have no schemas. */
-export function tableName(reader: TokenReader): string {
-  const name = reader.name().toLowerCase();
-  if (reader.sees('.')) reader.refuse('tables have no schema');
-  return name;
-}
 
 /** `insert into t [partition (…)] [(columns)] query`, and the same with `overwrite`. */
 export function readInsert(reader: TokenReader): Change {
@@ -23,8 +18,34 @@ export function readInsert(reader: TokenReader): Change {
   const columns = hasColumns ? reader.list(() => reader.columnName()) : undefined;
   const isByName = reader.accept('by', 'name');
   if (reader.sees('default')) reader.refuse('columns have no defaults');
+  const rows = rowsIn(reader.rest);
   const query = reader.part('a query');
-  return { kind: 'insert', table, overwrites, ...(partition && { partition }), ...(columns && { columns }), isByName, query };
+  return {
+    kind: 'insert',
+    table,
+    overwrites,
+    ...(partition && { partition }),
+    ...(columns && { columns }),
+    isByName,
+    query,
+    ...(rows && { rows }),
+  };
+}
+
+/** @returns undefined unless these tokens are only `values (…), (…)` */
+function rowsIn(tokens: readonly Token[]): Part[][] | undefined {
+  const reader = new TokenReader(tokens, (message) => {
+    throw new SyntaxError(message);
+  });
+  if (!reader.accept('values')) return undefined;
+  try {
+    const rows: Part[][] = [];
+    do rows.push(reader.list(() => reader.part('a value', ',')));
+    while (reader.accept(','));
+    return reader.next ? undefined : rows;
+  } catch {
+    return undefined; // DuckDB tells what is wrong
+  }
 }
 
 function readPartition(reader: TokenReader): PartitionChoice {

@@ -1,8 +1,16 @@
+import { SqlError } from '../contract.ts';
 import type { Part } from './change.ts';
 import type { Token } from './sql-tokens.ts';
 
 /** Ends the reading with an error. @param at what it is about; undefined: the end of the statement */
 export type Refuse = (message: string, at: Token | undefined) => never;
+
+/** Refuses with InvalidSql, and the place in this text. */
+export const refuseIn =
+  (sql: string): Refuse =>
+  (message, at) => {
+    throw new SqlError('InvalidSql', message, { details: { position: [...sql.slice(0, at?.start ?? sql.length)].length + 1 } });
+  };
 
 /** Words that show best that a name is missing. */
 const RESERVED = ['as', 'from', 'on', 'select', 'table', 'where'];

@@ -1,4 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
+import { isShared, pathOnNode } from '../../fuxi/client.ts';
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
 import { quotaResource } from '../../fuxi/master-contract.ts';
 import { resourceOf } from '../../kuafu/resource-contract.ts';
@@ -7,14 +8,15 @@ import { pathResource } from '../../pangu/client.ts';
 import { coveringCapability } from '../../zhongkui/client.ts';
 import { ODPS_SERVICE, SqlError } from '../contract.ts';
 import { isLent } from '../core/lent-path.ts';
+import { partsOf } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
-import type { NamedFiles } from './read-statement.ts';
+import type { NamedFiles } from './name-tables.ts';
 
 const WILD = /[*?[{\\]/;
 const OBJECTS = /^oss:\/\/([^/]*)\/?/;
 
 /** Throws PermissionDenied unless the user may read all that a path can match. */
-export function checkMayRead(user: SqlUser, { path, position }: NamedFiles, cluster: string): void {
+export function checkMayRead(user: SqlUser, { path, position }: Pick<NamedFiles, 'path' | 'position'>, cluster: string): void {
   if (isLent(cluster, path)) return;
   const resource = resourceAt(path, position, cluster);
   if (!may(user, 'read', resource))
@@ -31,13 +33,23 @@ export function checkMayWrite(user: SqlUser, path: string, cluster: string): voi
 const tableResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'tables', name);
 const functionResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'functions', name);
 
+const schemaResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'schemas', name);
+
+/** A right on a schema holds for all of its tables. */
 export const mayUse = (user: SqlUser, operation: TableOperation, table: string, cluster: string): boolean =>
-  may(user, operation, tableResource(table, cluster));
+  may(user, operation, tableResource(table, cluster)) || may(user, operation, schemaResource(partsOf(table).schema, cluster));
+
+/** Throws PermissionDenied unless the user may create and drop this schema. */
+export function checkSchema(user: SqlUser, name: string, cluster: string): void {
+  const resource = schemaResource(name, cluster);
+  if (!may(user, 'write', resource))
+    throw new SqlError('PermissionDenied', `${user.name} may not write the schema ${name}`, { details: { resource } });
+}
 
 /** Throws PermissionDenied. */
 export function checkTable(user: SqlUser, operation: TableOperation, table: string, cluster: string): void {
   const resource = tableResource(table, cluster);
-  if (!may(user, operation, resource))
+  if (!mayUse(user, operation, table, cluster))
     throw new SqlError('PermissionDenied', `${user.name} may not ${operation} the table ${table}`, { details: { resource } });
 }
 
@@ -72,6 +84,7 @@ function resourceAt(path: string, position: number, cluster: string): string {
 
 function resourceOfPath(path: string, cluster: string, details: Record<string, unknown> = {}): string {
   try {
+    if (isShared(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));
     const [start, bucket] = OBJECTS.exec(path) ?? [];
     return bucket === undefined ? pathResource(path, cluster) : keyResource(cluster, bucket, path.slice(start!.length));
   } catch (error) {

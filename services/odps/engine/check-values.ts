@@ -20,12 +20,35 @@ export async function checkValues(connection: DuckDBConnection, rows: string, gi
       : [{ to, sql: `first(cast(${value} as varchar)) filter (where ${changes(value, type, to.type)})` }];
     return to.isRequired ? [...changed, { to, sql: `first('null') filter (where ${value} is null)` }] : changed;
   });
+  await checkIntervals(
+    connection,
+    rows,
+    given.map(({ name, to }) => ({ name, type: to.type })),
+  );
   if (checks.length === 0) return;
   const [row] = (await connection.runAndReadAll(`select ${checks.map(({ sql }) => sql).join(', ')} from ${rows}`)).getRows();
   for (const [i, { to }] of checks.entries())
     if (row![i] !== null)
       throw new SqlError('InvalidSql', `${String(row![i])} does not fit into the column ${to.name}, which is ${typeOf(to)}`);
 }
+
+/** Throws InvalidSql for an interval that Parquet would change. It stores whole milliseconds in 32 bits, and nothing below zero. */
+export async function checkIntervals(
+  connection: DuckDBConnection,
+  rows: string,
+  columns: readonly { name: string; type: string }[],
+): Promise<void> {
+  for (const { name } of columns.filter(({ type }) => type === 'INTERVAL')) {
+    const value = `try_cast(${quotedName(name)} as interval)`;
+    const isNegative = ['year', 'month', 'day', 'hour', 'minute', 'microsecond'].map((part) => `${part}(${value}) < 0`).join(' or ');
+    const changes = `microsecond(${value}) % 1000 <> 0 or hour(${value}) >= ${INTERVAL_HOURS_MAX} or ${isNegative}`;
+    for (const [found] of (await connection.runAndReadAll(`select ${value}::varchar from ${rows} where ${changes} limit 1`)).getRows())
+      throw new SqlError('InvalidSql', `the interval ${found} can't be stored in Parquet`, { details: { hint: INTERVALS } });
+  }
+}
+
+const INTERVAL_HOURS_MAX = Math.floor(2 ** 32 / 3_600_000);
+const INTERVALS = `It holds only whole milliseconds, no negative parts, and less than ${INTERVAL_HOURS_MAX} hours beside the days. Store seconds instead: epoch(…).`;
 
 const typeOf = ({ type, isRequired }: TableColumn): string => (isRequired ? `${type} not null` : type);
 

@@ -78,9 +78,9 @@ export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine
         },
       };
     },
-    async plan(user, id, wanted) {
+    async plan(user, { id, query: wanted, types = {} }) {
       const { signal } = new AbortController();
-      const query = await openQuery(await services(), user, wanted.sql, new Map(), signal).catch((error) => {
+      const query = await openQuery(await services(), user, wanted.sql, types, signal).catch((error) => {
         throw sqlErrorOf(error);
       });
       try {

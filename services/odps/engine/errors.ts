@@ -1,7 +1,8 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { FeitianError, hasCode } from '../../base/errors.ts';
-import { duckDbMessage, quoted, withoutSql } from '../../fuxi/client.ts';
+import { duckDbMessage, parseRounded, quoted, withoutSql } from '../../fuxi/client.ts';
 import { type SqlCode, SqlError } from '../contract.ts';
+import { inWordsOfSql } from '../core/in-words-of-sql.ts';
 
 /** What DuckDB says about a mistake, as JSON. */
 export interface Mistake {
@@ -20,17 +21,18 @@ const TABLES = `"show tables" lists the tables. A file has its path in quotes, s
 /** The first line says what is wrong, and further lines what could help. */
 export function mistakeIn(sql: string, { error_message: text = '', position }: Mistake): SqlError {
   const [first = '', ...more] = text.split('\n');
-  const isTable = /^Table with name .* does not exist/.test(first);
+  const [, file] = /^Cannot access file "(.*)"/.exec(first) ?? [];
+  const isTable = file !== undefined || /^Table with name .* does not exist/.test(first);
   // DuckDB would propose tables of its own catalogue.
   const hint = isTable ? TABLES : more.join(' ').trim();
   const details = { ...(position === undefined ? {} : { position: placeOf(sql, Number(position)) }), ...(hint === '' ? {} : { hint }) };
-  return new SqlError(isTable ? 'UnknownTable' : 'InvalidSql', first, { details });
+  return new SqlError(isTable ? 'UnknownTable' : 'InvalidSql', file === undefined ? first : `there is no table ${file}`, { details });
 }
 
 /** The same for names of tables, columns and functions, which DuckDB only checks when it binds them. @param problem what it said at first, without a place */
 export async function bindingMistake(connection: DuckDBConnection, sql: string, problem: string): Promise<SqlError> {
   const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)})::varchar`);
-  const found = JSON.parse(String(answer.getRows()[0]![0])) as Mistake;
+  const found = parseRounded(String(answer.getRows()[0]![0])) as Mistake;
   return mistakeIn(sql, found.error ? found : { error: true, error_message: withoutType(problem) });
 }
 
@@ -38,7 +40,11 @@ const withoutType = (message: string): string => withoutSql(message).replace(/^[
 
 const CODES: readonly [RegExp, SqlCode, hint?: string][] = [
   [/^INTERRUPT/, 'Cancelled'],
-  [/^Out of Memory|max_temp_directory_size/, 'TooLarge', 'A job with "sql" can use several machines.'],
+  [
+    /^Out of Memory|max_temp_directory_size/,
+    'TooLarge',
+    'The workflow odpsQuery runs a query as a job with as much "memoryMiB" as you choose.',
+  ],
   [/^(Binder|Catalog|Constraint|Conversion|Invalid Input|Invalid Type|Out of Range|Parser|Not implemented|Mismatch Type)/i, 'InvalidSql'],
 ];
 
@@ -48,7 +54,7 @@ const INSTANCE = /^\S+: instance \d+ on \S+: /;
 /** An error of DuckDB, or of the code that reads files, for those who asked. What is none of them is a defect, and stays as it is. */
 export function sqlErrorOf(error: unknown): unknown {
   if (error instanceof SqlError) return error;
-  if (hasCode(error, 'InputCorrupt', 'InputNotFound')) return new SqlError('InputCorrupt', error.reason, { cause: error });
+  if (hasCode(error, 'InputCorrupt', 'InputNotFound')) return new SqlError('InputCorrupt', inWordsOfSql(error.reason), { cause: error });
   // The query itself is wrong, or a function that it calls.
   if (hasCode(error, 'InvalidJob', 'ProgramNotFound') && INSTANCE.test(error.reason))
     return new SqlError('InvalidSql', error.reason.replace(INSTANCE, ''), { cause: error });

@@ -1,15 +1,19 @@
 /** The answer to `explain`, as lines of text: what a query reads, where it will run, and DuckDB's plan. */
 import type { DuckDBValue } from '@duckdb/node-api';
 import { formatBytes, quantity } from '../../base/units.ts';
+import type { QueryPlan } from '../../fuxi/query-contract.ts';
 import { SqlError } from '../contract.ts';
+import { estimateTime } from '../core/estimate-time.ts';
 import { type PlanStep, planLines } from '../core/plan-lines.ts';
 import type { Explanation } from '../core/read-explain.ts';
 import type { ResultColumn } from '../session-contract.ts';
-import type { NeededByTable } from './fill-tables.ts';
+import { describeStages } from '../stages/describe-stages.ts';
+import { bytesRead, type NeededByTable } from './fill-tables.ts';
 import type { OpenQuery, QueryServices } from './open-query.ts';
 import { bytesOf, type QueryTable } from './open-source.ts';
 import { RESULT, whileOpen } from './run-query.ts';
 import { takeTurn } from './turns.ts';
+import { typesOfValues } from './types-of-values.ts';
 
 export async function planColumns(): Promise<ResultColumn[]> {
   const { VARCHAR } = await import('@duckdb/node-api'); // loaded already, where there is a query
@@ -27,25 +31,41 @@ export async function explainQuery(
   const { connection, sql, tables } = query;
   const lines = await whileOpen(query, signal, async () => {
     const refused = await query.overLimit();
-    const reason = query.functions.length > 0 ? 'it calls functions of users' : (await query.tooLarge())?.reason;
+    const isHere = query.functions.length === 0 && (await query.size()) === 'small';
     if (refused && isAnalyzed) throw refused;
-    if (reason && isAnalyzed) throw new SqlError('TooLarge', `"explain analyze" runs a query in this service, but ${reason}`, HINT);
+    if (!isHere && isAnalyzed)
+      throw new SqlError('TooLarge', `"explain analyze" runs a query in this service, but ${await reasonOf(query)}`, HINT);
     const needed = await query.needed();
-    const reads = tables.map((table) => `reads ${table.name}: ${partOf(table, needed)}`);
-    const job = async (): Promise<string[]> => [`runs as a job on many nodes: ${reason}`, ...(await stages.describe(query))];
-    const where = refused ? [`may not run: ${refused.reason}`] : reason ? await job() : ['runs in this service'];
-    const facts = [...reads, ...where];
+    const facts = tables.map((table) => `reads ${table.name}: ${partOf(table, needed)}`);
+    if (refused) facts.push(`may not run: ${refused.reason}`);
+    else if (isHere) facts.push('runs in this service', ...(isAnalyzed ? [] : [estimateOf(query, needed)]));
+    else {
+      const { plan, notes } = await stages.describe(query);
+      const where = plan.partitions === 1 ? 'one task beside the data' : 'a job on many nodes';
+      facts.push(`runs as ${where}: ${await reasonOf(query)}`, ...describeStages(plan), ...notes, estimateOf(query, needed, plan));
+    }
     const startedMs = performance.now();
     await (isAnalyzed ? query.fill() : query.plan());
     const filledMs = performance.now();
+    const types = await typesOfValues(values);
     const options = isAnalyzed ? 'analyze, format json' : 'format json';
-    const answer = await takeTurn(signal, () => connection.runAndReadAll(`explain (${options}) ${sql}`, [...values]));
+    const answer = await takeTurn(signal, () => connection.runAndReadAll(`explain (${options}) ${sql}`, [...values], types));
     const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`;
     if (isAnalyzed) facts.push(`took ${seconds(filledMs - startedMs)} to get the rows, and then ${seconds(performance.now() - filledMs)}`);
     const plan = JSON.parse(String(answer.getRows()[0]![1])) as PlanStep | PlanStep[];
     return [...facts, '', ...planLines(Array.isArray(plan) ? plan : plan.children)];
   });
   await connection.run(`create temp table ${RESULT} as select unnest(string_split($1, chr(10))) as "QUERY PLAN"`, [lines.join('\n')]);
+}
+
+const reasonOf = async (query: OpenQuery): Promise<string> =>
+  query.functions.length > 0
+    ? 'it calls functions of users'
+    : `it reads ${formatBytes(await query.bytes())}, which is too much for this service`;
+
+function estimateOf({ tables }: OpenQuery, needed: NeededByTable, plan?: QueryPlan): string {
+  const read = tables.map((table) => ({ format: table.source.format, bytes: bytesRead([table], needed) }));
+  return estimateTime(read, plan);
 }
 
 const HINT = { details: { hint: 'Use "explain" alone. The Temporal Web UI shows how long each stage of a large query took.' } };

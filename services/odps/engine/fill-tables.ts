@@ -4,7 +4,6 @@ import { inPartition, makeStandIn, type NeededParts, type QueryLimit, quotedName
 import { SqlError } from '../contract.ts';
 import type { OpenQuery } from './open-query.ts';
 import { bytesOf } from './open-source.ts';
-import { inMiB, tooLarge } from './too-large.ts';
 
 /** Which part of its Parquet files a query reads, by the names of the tables. */
 export type NeededByTable = ReadonlyMap<string, NeededParts>;
@@ -31,29 +30,17 @@ export async function chooseParts({
 }
 
 /** How much a query reads: whole files of text, and some columns of Parquet. */
-function bytesRead(tables: OpenQuery['tables'], needed: NeededByTable): { ofFiles: number; ofColumns: number } {
-  return {
-    ofFiles: sum(tables.filter((table) => 'fill' in table).map(bytesOf)),
-    ofColumns: sum([...needed.values()].map(({ bytes }) => bytes)),
-  };
-}
+export const bytesRead = (tables: OpenQuery['tables'], needed: NeededByTable): number =>
+  tables.reduce((sum, table) => sum + (needed.get(table.name)?.bytes ?? bytesOf(table)), 0);
 
-/** Why a quota group may not run a query. */
-export function limitProblem(tables: OpenQuery['tables'], needed: NeededByTable, limit: QueryLimit | undefined): SqlError | undefined {
-  const { ofFiles, ofColumns } = bytesRead(tables, needed);
-  if (!limit || ofFiles + ofColumns <= limit.bytes) return undefined;
-  const reason = `this query reads ${formatBytes(ofFiles + ofColumns)}, and one of the quota group ${limit.group} may read ${formatBytes(limit.bytes)}`;
+/** Why a quota group may not run a query that reads so much. */
+export function limitProblem(bytes: number, limit: QueryLimit | undefined): SqlError | undefined {
+  if (!limit || bytes <= limit.bytes) return undefined;
+  const reason = `this query reads ${formatBytes(bytes)}, and one of the quota group ${limit.group} may read ${formatBytes(limit.bytes)}`;
   return new SqlError('QuotaExceeded', reason, { details: { hint: HINT } });
 }
 
 const HINT = 'Conditions on the columns of partitions and fewer columns make it smaller. "explain" shows what it reads of each table.';
-
-/** Why this process can't store the rows that a query needs. */
-export function sizeProblem(tables: OpenQuery['tables'], needed: NeededByTable, bytesMax: number): SqlError | undefined {
-  const { ofFiles, ofColumns } = bytesRead(tables, needed);
-  if (ofFiles > bytesMax) return tooLarge(`the files of this query have ${inMiB(ofFiles)}`, bytesMax);
-  return ofColumns > bytesMax ? tooLarge(`the columns of this query have ${inMiB(ofColumns)}`, bytesMax) : undefined;
-}
 
 /** Stores the rows that a query needs on the local disk. */
 export async function fillTables(
@@ -79,5 +66,3 @@ async function makeViews(connection: OpenQuery['connection'], views: OpenQuery['
   // DuckDB refuses a view over other tables than those for which it was made.
   for (const { name, query } of views) await connection.run(`create or replace temp view ${quotedName(name)} as ${query}`);
 }
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((sum, number) => sum + number, 0);

@@ -1,11 +1,12 @@
 /** Finds the files that a path in a statement means: one file, all files below a directory, or those that match a pattern. */
 import { hasCode } from '../../base/errors.ts';
-import { findObjects, hiddenFor } from '../../fuxi/client.ts';
+import { findFiles as findIn, findObjects, hiddenFor, isShared, SharedFiles } from '../../fuxi/client.ts';
+import { versionOf } from '../../fuxi/files-contract.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import type { ossFilesService } from '../../oss/files-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
-import type { NamedFiles } from './read-statement.ts';
+import type { NamedFiles } from './name-tables.ts';
 
 export interface FoundFile {
   path: string;
@@ -17,15 +18,14 @@ export interface FoundFile {
 }
 
 export interface FileServices {
-  pangu: Pick<PanguClient, 'glob'>;
+  pangu: Pick<PanguClient, 'glob' | 'stat'>;
   objects: ServiceClient<typeof ossFilesService>;
+  /** In which `file:///` paths may lie. @default none */
+  sharedDirectories?: readonly string[];
 }
 
-const WILD = /[*?[{\\]/;
-
-export async function findFiles({ pangu, objects }: FileServices, { path, position }: NamedFiles): Promise<FoundFile[]> {
-  const find = path.startsWith('oss://') ? findInBucket(objects, path) : findIn((pattern) => findInPangu(pangu, pattern), path);
-  const found = await find.catch((error) => {
+export async function findFiles(services: FileServices, { path, position }: Pick<NamedFiles, 'path' | 'position'>): Promise<FoundFile[]> {
+  const found = await find(services, path).catch((error) => {
     if (!hasCode(error, 'EINVAL', 'ENAMETOOLONG', 'ENOTDIR', 'NoSuchBucket')) throw error;
     throw new SqlError('UnknownTable', `${path} can't be read: ${error.reason}`, { cause: error, details: { position } });
   });
@@ -35,23 +35,16 @@ export async function findFiles({ pangu, objects }: FileServices, { path, positi
   return files;
 }
 
-async function findInPangu(pangu: FileServices['pangu'], pattern: string): Promise<FoundFile[]> {
-  const found = await pangu.glob(pattern);
-  // Other kinds of files only get longer.
-  return found.map(({ path, size, id, kind }) => ({
+async function find({ pangu, objects, sharedDirectories = [] }: FileServices, pattern: string): Promise<FoundFile[]> {
+  if (pattern.startsWith('oss://')) return (await findObjects(objects, pattern)).map((object) => ({ ...object, isFixed: true }));
+  if (isShared(pattern)) {
+    const found = await findIn(new SharedFiles(sharedDirectories), pattern);
+    return found.map((file) => ({ path: file.path, size: file.size, version: versionOf(file) }));
+  }
+  // Files of other kinds than `random` only get longer.
+  return (await findIn(pangu, pattern)).map(({ path, size, id, kind }) => ({
     path,
     size,
     ...(id === undefined ? {} : { version: id, isFixed: kind !== 'random' }),
   }));
-}
-
-async function findInBucket(objects: FileServices['objects'], pattern: string): Promise<FoundFile[]> {
-  return (await findObjects(objects, pattern)).map((object) => ({ ...object, isFixed: true }));
-}
-
-async function findIn<Found>(match: (pattern: string) => Promise<Found[]>, path: string): Promise<Found[]> {
-  const name = path.replace(/\/+$/, '');
-  const isRoot = /^(pangu:\/\/[^/]*)?$/.test(name);
-  const found = isRoot ? [] : await match(name);
-  return found.length > 0 || WILD.test(name) ? found : match(`${name}/**`);
 }

@@ -1,14 +1,16 @@
 /** Finds all that a query reads: files, tables, past states of tables, and what the views among them read. */
 import { SqlError } from '../contract.ts';
+import { catalogueName } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredFunction } from '../store/function-store.ts';
 import type { StoredTable } from '../store/stored-table.ts';
 import { checkFunction, checkMayRead, checkTable } from './check-rights.ts';
 import { findFiles } from './find-files.ts';
+import type { NamedFiles } from './name-tables.ts';
 import { chooseState, type NamedState } from './named-states.ts';
 import type { QueryServices } from './open-query.ts';
 import type { Source } from './open-source.ts';
-import { type NamedFiles, readStatement, type Statement } from './read-statement.ts';
+import { readStatement, type Statement } from './read-statement.ts';
 import { PLACES, TARGET } from './target.ts';
 
 export interface View {
@@ -32,16 +34,19 @@ type Services = Pick<QueryServices, 'cluster' | 'database' | 'files' | 'store'>;
 /** @param target a table whose rows the query has as the table TARGET. Errors: all of SqlError. */
 export async function findSources(services: Services, user: SqlUser, sql: string, target?: string): Promise<FoundSources> {
   const { database, files, store } = services;
-  const statement = await readStatement(database.connection, sql, { hasTarget: target !== undefined });
+  const statement = await readStatement(database.connection, sql, { target });
   const found = new Finder(services, user);
   await found.add(statement);
   if (target !== undefined) await found.load([target]);
   const stored = [...found.stored.values()];
   const changed = stored.filter(({ name }) => name === target);
-  const isRead = ({ name, query }: StoredTable): boolean => query === null && found.names.has(name);
+  const read = [...found.names].flatMap((name) => {
+    const table = found.stored.get(catalogueName(name));
+    return table?.query === null ? [{ ...table, name }] : [];
+  });
   const sources: Source[][] = await Promise.all([
-    Promise.all([...found.files.values()].map(async (named) => ({ name: named.path, files: await findFiles(files, named) }))),
-    stored.filter(isRead),
+    Promise.all([...found.files.values()].map(async (named) => ({ ...named, files: await findFiles(files, named) }))),
+    read,
     changed.map((table) => ({ ...table, name: TARGET, columns: [...table.columns, ...PLACES] })),
     Promise.all(
       found.states.map(async (state) => ({
@@ -80,7 +85,8 @@ class Finder {
     const { cluster } = this.#services;
     for (const named of files) {
       checkMayRead(this.#user, named, cluster);
-      this.files.set(named.path, named);
+      refuseTwin(this.files.get(named.name.toLowerCase()), named);
+      this.files.set(named.name.toLowerCase(), named);
     }
     for (const { table } of states) checkTable(this.#user, 'read', table, cluster);
     this.states.push(...states);
@@ -88,10 +94,10 @@ class Finder {
       checkFunction(this.#user, 'read', called.name, cluster);
       this.functions.set(called.name, called);
     }
-    await this.load(names);
+    await this.load(names.map(catalogueName));
     for (const name of names) {
       this.names.add(name);
-      const query = this.stored.get(name)?.query;
+      const query = this.stored.get(catalogueName(name))?.query;
       if (query && !this.views.has(name)) await this.#addView(name, query).catch((error) => Promise.reject(inView(name, error)));
     }
   }
@@ -112,6 +118,13 @@ class Finder {
     await this.add(statement);
     this.views.set(name, statement.query);
   }
+}
+
+/** Names of DuckDB are the same in capitals and small letters, but paths are not. */
+function refuseTwin(known: NamedFiles | undefined, { name, position }: NamedFiles): void {
+  if (!known || known.name === name) return;
+  const hint = "Name one of them with a function, such as read_csv('…').";
+  throw new SqlError('InvalidSql', `${known.name} and ${name} differ only in capital letters`, { details: { position, hint } });
 }
 
 /** Its place would be one in the text of the view. */

@@ -8,6 +8,9 @@ interface Functions {
   changing: ReadonlySet<string>;
 }
 
+/** They ask for the time, but DuckDB lists them as lasting, or not at all. */
+const CLOCK = /^(age|current_(local)?(date|time|timestamp)|localtime(stamp)?)$/i;
+
 let known: Promise<Functions> | undefined;
 /** They are the same in every database, and it takes long to ask. */
 const functions = (connection: DuckDBConnection): Promise<Functions> => (known ??= readFunctions(connection));
@@ -31,8 +34,8 @@ export async function isRepeatable(connection: DuckDBConnection, queries: readon
     // A pivot can't be described.
     if (!statements) return false;
     const isLasting = nodesIn(statements).every(({ function_name: called, column_names: names, sample }) => {
-      if (sample || (called !== undefined && !lasting.has(String(called)))) return false;
-      return !(names as string[] | undefined)?.some((name) => changing.has(name.toLowerCase()));
+      if (sample || CLOCK.test(String(called)) || (called !== undefined && !lasting.has(String(called)))) return false;
+      return !(names as string[] | undefined)?.some((name) => changing.has(name.toLowerCase()) || CLOCK.test(name));
     });
     if (!isLasting) return false;
   }

@@ -2,6 +2,7 @@
 import { quoted, quotedName } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import { readListing } from '../core/read-listing.ts';
+import { partsOf } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { checkTable } from './check-rights.ts';
@@ -14,6 +15,7 @@ export type Cell = string | number | null;
 type List = (table: StoredTable, services: Services) => string | Promise<string>;
 
 const OF_DEFINITIONS = { name: 'varchar', statement: 'varchar' };
+const OF_SCHEMAS = { name: 'varchar', owner: 'varchar' };
 const OF_FUNCTIONS = { name: 'varchar', parameters: 'varchar', returns: 'varchar', language: 'varchar', owner: 'varchar' };
 type OfTable = 'columns' | 'partitions' | 'versions' | 'definition';
 
@@ -49,10 +51,15 @@ export async function listingFor(services: Services, user: SqlUser, sql: string)
   const listing = readListing(sql);
   if (!listing) return undefined;
   if (listing.kind === 'tables' || listing.kind === 'all tables') return listOfTables(services, user, listing.kind === 'all tables');
+  if (listing.kind === 'schemas')
+    return listQuery(
+      OF_SCHEMAS,
+      (await services.store.schemas.list()).map(({ name, owner }) => [name, owner]),
+    );
   if (listing.kind === 'functions') return listQuery(OF_FUNCTIONS, await listFunctions(services, user));
   if (listing.kind === 'function definition')
-    return listQuery(OF_DEFINITIONS, [[listing.table, await definitionOfFunction(services, user, listing.table)]]);
-  const [table] = await services.store.read([listing.table]);
+    return listQuery(OF_DEFINITIONS, [[listing.name, await definitionOfFunction(services, user, listing.name)]]);
+  const [table] = await services.store.read([listing.name]);
   // DuckDB describes views, because tables below them can change.
   if (!table || (listing.kind === 'columns' && table.query !== null)) return undefined;
   checkTable(user, 'read', table.name, services.cluster);
@@ -77,7 +84,8 @@ function listPartitions({ name, columns, partitionedBy, files }: StoredTable): s
 
 /** A statement that makes the same table again. */
 function definitionOf({ name, columns, partitionedBy, comment, query }: StoredTable): string {
-  const named = quotedName(name);
+  const { schema, table } = partsOf(name);
+  const named = table === name ? quotedName(name) : `${quotedName(schema)}.${quotedName(table)}`;
   const partitions = partitionedBy.map((id) => quotedName(columns.find((column) => column.id === id)!.name));
   const defined = columns.map((column) => `  ${quotedName(column.name)} ${column.type}${column.isRequired ? ' not null' : ''}`);
   const comments = [

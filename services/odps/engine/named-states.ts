@@ -1,11 +1,9 @@
-/**
- * A query can name a state of a table: `from t at (version => 3)`. DuckDB has only one state of each table. So each state becomes a table of its own, with another
- * name in the query. The text keeps its length, and with it the places of mistakes.
- */
+/** A query can name a state of a table: `from t at (version => 3)`. DuckDB has only one state of each table. So each state becomes a table of its own. */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type Node, quotedName } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
-import { sqlTokens, type Token } from '../core/sql-tokens.ts';
+import type { Edit } from '../core/edited-sql.ts';
+import { closing, rename, type TableReference } from '../core/rename-tables.ts';
+import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import type { StateChoice } from '../store/stored-table.ts';
 
@@ -18,27 +16,18 @@ export interface NamedState {
   wanted: string;
 }
 
-/** Gives a state its own name in the query. @param table as DuckDB describes it @param start where it begins in the text */
-export function nameState(sql: string, table: Node, start: number, as: string): { state: NamedState; query: string } {
-  const tokens = sqlTokens(sql);
-  const name = tokens.find((token) => token.start === start)!;
-  const { unit } = table.at_clause as Pick<NamedState, 'unit'>;
+/** Gives a state its own name in the query. */
+export function nameState(
+  { sql, tokens }: { sql: string; tokens: readonly Token[] },
+  table: TableReference,
+  { as, unit }: Pick<NamedState, 'as' | 'unit'>,
+): { wanted: string; edits: Edit[] } {
   const at = tokens.findIndex(
-    (token, i) => token.start > start && is(token, 'at') && is(tokens[i + 1], '(') && is(tokens[i + 2], unit.toLowerCase()),
+    (token, i) => i > table.first && is(token, 'at') && is(tokens[i + 1], '(') && is(tokens[i + 2], unit.toLowerCase()),
   );
-  const [arrow, close] = [tokens[at + 4]!, closing(tokens, at + 1)];
-  const alias = table.alias === '' ? ` ${quotedName(String(table.table_name))}` : '';
-  const renamed = quotedName(as) + sql.slice(name.end, tokens[at]!.start) + alias;
-  return {
-    state: { table: String(table.table_name).toLowerCase(), as, unit, wanted: sql.slice(arrow.end, close.start) },
-    query: sql.slice(0, start) + renamed.padEnd(close.end - start) + sql.slice(close.end),
-  };
-}
-
-/** @param open the place of a bracket */
-function closing(tokens: readonly Token[], open: number): Token {
-  let depth = 0;
-  return tokens.find((token, i) => i >= open && (depth += Number(is(token, '(')) - Number(is(token, ')'))) === 0)!;
+  const [arrow, close] = [tokens[at + 4]!, tokens[closing(tokens, at + 1)]!];
+  const edits = [rename(tokens, table, as), { start: tokens[at]!.start, end: close.end, text: '' }];
+  return { wanted: sql.slice(arrow.end, close.start), edits };
 }
 
 /** Errors: InvalidSql. */

@@ -9,8 +9,9 @@ export async function storableColumns<Column extends Pick<TableColumn, 'name' | 
   { connection, directory }: Pick<OpenQuery, 'connection' | 'directory'>,
   columns: readonly Column[],
 ): Promise<Column[]> {
-  const union = columns.find(({ type }) => /\bUNION\(/.test(type));
-  if (union) throw new SqlError('InvalidSql', `the column ${union.name} has a type that tables can't store: ${union.type}`);
+  // Intervals within lists and structs would lose their microseconds unnoticed.
+  const other = columns.find(({ type }) => type !== 'INTERVAL' && /\bUNION\(|\bINTERVAL\b/.test(type.replace(/"[^"]*"/g, '')));
+  if (other) throw new SqlError('InvalidSql', `the column ${other.name} has a type that tables can't store: ${other.type}`);
   const path = join(directory, 'columns.parquet');
   const nulls = columns.map(({ name, type }) => `cast(null as ${exactInParquet(type)}) as ${quotedName(name)}`);
   await connection.run(`copy (select ${nulls.join(', ')} where false) to ${quoted(path)} (format parquet)`);

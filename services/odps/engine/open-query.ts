@@ -6,6 +6,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
+  type AskedTypes,
   chooseTypes,
   type Database,
   type LocalFiles,
@@ -17,6 +18,7 @@ import {
   sortedAsNumbers,
 } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
+import { type QuerySize, sizeOf } from '../core/query-size.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StageRunner } from '../stages/run-stages.ts';
 import type { StoredFunction } from '../store/function-store.ts';
@@ -25,13 +27,14 @@ import type { TableStore } from '../store/table-store.ts';
 import { checkGroup } from './check-rights.ts';
 import { describeQuery, type QueryDescription } from './describe-query.ts';
 import { bindingMistake } from './errors.ts';
-import { chooseParts, fillTables, limitProblem, type NeededByTable, planTables, sizeProblem } from './fill-tables.ts';
+import { bytesRead, chooseParts, fillTables, limitProblem, type NeededByTable, planTables } from './fill-tables.ts';
 import type { FileServices } from './find-files.ts';
 import { findSources, type View } from './find-sources.ts';
 import type { KeptResults } from './kept-results.ts';
 import { listingFor } from './listings.ts';
-import { type Fetching, openSource, type QueryTable } from './open-source.ts';
+import { type Fetching, openSource, type QueryTable, type Source } from './open-source.ts';
 import { openWithFunctions } from './open-with-functions.ts';
+import { inMiB, tooLarge } from './too-large.ts';
 
 export interface QueryServices {
   cluster: string;
@@ -77,25 +80,30 @@ export interface OpenQuery extends QueryDescription {
   quotaGroup: string;
   /** Why its quota group may not run it. */
   overLimit(): Promise<SqlError | undefined>;
-  /** Why it can't run in this process. */
-  tooLarge(): Promise<SqlError | undefined>;
+  /** How much it reads. */
+  bytes(): Promise<number>;
+  size(): Promise<QuerySize>;
   /** Only for this query. */
   directory: string;
   /** Removes all that was stored for it. */
   close(): Promise<void>;
 }
 
-/** Types that were asked for by an earlier run, by path and column. */
-export type GivenTypes = ReadonlyMap<string, Readonly<Record<string, string>>>;
+/** What a statement that changes tables says about its query. */
+export interface QueryOptions {
+  /** A table whose rows the query has as the table TARGET, to change them. */
+  target?: string;
+  /** How the files that it names are read. */
+  files?: Pick<Source, 'format' | 'options' | 'named'>;
+}
 
-/** @param target a table whose rows the query has as the table TARGET, to change them */
 export async function openQuery(
   services: QueryServices,
   user: SqlUser,
   asked: string,
-  given: GivenTypes,
+  given: AskedTypes,
   signal: AbortSignal,
-  target?: string,
+  { target, files }: QueryOptions = {},
 ): Promise<OpenQuery> {
   const quotaGroup = checkGroup(user, services.cluster);
   const sql = (await listingFor(services, user, asked)) ?? asked;
@@ -112,17 +120,26 @@ export async function openQuery(
     await Promise.all([used.end(), rm(directory, { recursive: true, force: true })]);
   };
   try {
-    const facts = joined(await Promise.all([sql, ...views.map(({ query }) => query)].map((each) => queryFacts(connection, each))));
+    const facts = joined(
+      await Promise.all([statement.edited.sql, ...views.map(({ query }) => query)].map((each) => queryFacts(connection, each))),
+    );
     const tables: QueryTable[] = [];
     const fetching = { signal };
     for (const [i, source] of sources.entries()) {
       const own = join(directory, `${i}`);
       await mkdir(own);
-      tables.push(await openSource(services, connection, source, { facts, types: given.get(source.name), directory: own, fetching, used }));
+      tables.push(
+        await openSource(
+          services,
+          connection,
+          { ...source, ...files },
+          { facts, types: given[source.name], directory: own, fetching, used },
+        ),
+      );
     }
     const misfit = await chooseTypes(connection, statement.query, [...tables, ...views.map((view) => ({ ...view, columns: [] }))], false);
     if (misfit) {
-      const mistake = await bindingMistake(connection, sql, misfit.problem);
+      const mistake = statement.edited.relocated(await bindingMistake(connection, statement.edited.sql, misfit.problem));
       const hint = [mistake.details.hint, ...misfit.reasons].filter(Boolean).join(' ');
       throw new SqlError(mistake.code, mistake.reason, { details: { ...mistake.details, ...(hint === '' ? {} : { hint }) } });
     }
@@ -141,16 +158,18 @@ export async function openQuery(
     };
     let choosing: Promise<NeededByTable> | undefined;
     const needed = (): Promise<NeededByTable> => (choosing ??= chooseParts(opened));
-    const tooLarge = async (): Promise<SqlError | undefined> => sizeProblem(opened.tables, await needed(), services.inputBytesMax);
-    const overLimit = async (): Promise<SqlError | undefined> =>
-      limitProblem(opened.tables, await needed(), await services.limitOf(quotaGroup));
+    const bytes = async (): Promise<number> => bytesRead(opened.tables, await needed());
+    // Other nodes would count the files and rows of a change in other ways.
+    const size = async (): Promise<QuerySize> => (target === undefined ? sizeOf(await bytes(), services.inputBytesMax) : 'small');
+    const overLimit = async (): Promise<SqlError | undefined> => limitProblem(await bytes(), await services.limitOf(quotaGroup));
     const fill = async (): Promise<void> => {
-      const problem = (await overLimit()) ?? (await tooLarge());
+      const problem = await overLimit();
       if (problem) throw problem;
+      if ((await size()) !== 'small') throw tooLarge(`this query reads ${inMiB(await bytes())}`, services.inputBytesMax);
       await fillTables(opened, await needed());
     };
     const plan = async (): Promise<void> => planTables(opened, await needed(), directory);
-    return { ...opened, quotaGroup, needed, overLimit, tooLarge, fill, plan, fetching, notes: [], directory, close };
+    return { ...opened, quotaGroup, needed, bytes, size, overLimit, fill, plan, fetching, notes: [], directory, close };
   } catch (error) {
     await close();
     throw error;

@@ -1,28 +1,26 @@
 /** Files as a table of a query. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
-  endOf,
   FileInput,
   filesOf,
   openTable,
   type Piece,
-  planParquet,
   type queryFacts,
   type SourceTable,
   type SparseTable,
   sparseTable,
   type UsedFiles,
 } from '../../fuxi/client.ts';
-import { pathColumns, planTable } from '../../tables/client.ts';
+import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import type { TableColumn, TableReading } from '../../tables/contract.ts';
-import { SqlError } from '../contract.ts';
 import type { FileFormat } from '../core/format-of-name.ts';
-import { findColumn } from '../core/table-columns.ts';
+import type { FileOptions } from '../core/read-file-options.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
-import type { FoundFile } from './find-files.ts';
+import type { FileServices, FoundFile } from './find-files.ts';
 import { formatOf } from './format-of.ts';
 import type { QueryServices } from './open-query.ts';
 import { findPartitions, knownRanges, type PartitionedFiles } from './partitions.ts';
+import { planReading } from './plan-reading.ts';
 import { tooLarge } from './too-large.ts';
 
 export type QueryTable = (SourceTable | SparseTable) & {
@@ -35,7 +33,7 @@ export type QueryTable = (SourceTable | SparseTable) & {
 
 /** Where the rows of a table come from. */
 export interface TableSource {
-  format: FileFormat;
+  format: QueryTablePlan['format'];
   files: readonly string[];
   versions: readonly string[];
   /** A file that has another content has another version. */
@@ -64,6 +62,17 @@ export interface Source {
   /** Of tables in the catalogue. */
   columns?: (StoredTable['columns'][number] & Pick<TableColumn, 'isVirtual'>)[];
   partitionedBy?: number[];
+  /** @default by the names of the files */
+  format?: TableSource['format'];
+  options?: FileOptions;
+  /** Columns that are expected, besides those that the query names. They tell a header from data. */
+  named?: readonly string[];
+  /** If a job has decided it already. */
+  reading?: TableReading;
+}
+
+export interface SourceServices extends Pick<QueryServices, 'storage' | 'inputBytesMax'> {
+  files: Pick<FileServices, 'sharedDirectories'>;
 }
 
 interface SourceOptions {
@@ -76,14 +85,14 @@ interface SourceOptions {
 
 /** Decides how files are read as a table. Their rows come when it is filled. */
 export async function openSource(
-  { storage, inputBytesMax }: Pick<QueryServices, 'storage' | 'inputBytesMax'>,
+  { storage, inputBytesMax, files: { sharedDirectories = [] } }: SourceServices,
   connection: DuckDBConnection,
   from: Source,
   { facts, types, directory, fetching, used }: SourceOptions,
 ): Promise<QueryTable> {
   const { name, files: found, columns } = from;
-  const format = formatOf(from);
-  const input = new FileInput(storage, [], { kind: format });
+  const format = from.format ?? formatOf(from);
+  const input = new FileInput(storage, sharedDirectories, { kind: format });
   const files = found.map((file) => file.path);
   const versions = found.map(({ version = '' }) => version);
   const sizes = found.map(({ size }) => size);
@@ -93,26 +102,23 @@ export async function openSource(
     // The files of tables never change.
     return { ...file, version: columns ? 'table' : isFixed ? `${version} ${size}` : undefined };
   });
-  const readParquet = async () =>
-    columns
-      ? { columns: columns.map((column) => ({ ...column })) }
-      : planParquet(connection, parquet, directory, (file) => endOf(used, file));
-  const table: TableReading =
-    format === 'parquet' ? await readParquet() : await planTable(looked, format, facts.columns, types ? { types: { ...types } } : {});
-  if (table.columns.length === 0) throw new SqlError('InputCorrupt', `${name} has no columns`);
-  // A column that the files have themselves is read there.
-  if (!columns) table.columns.push(...pathColumns(files).filter(({ name }) => !findColumn(table.columns, name)));
+  const named = new Set([...facts.columns, ...(from.named ?? [])]);
+  const known = from.reading ?? (columns && { columns });
+  const table: TableReading = known
+    ? structuredClone(known)
+    : await planReading(connection, from, { format: format as FileFormat, files: parquet, named, types, directory, used });
   const partitioned = findPartitions(from, table, facts.columns);
   const skipped = new Set<number>();
   const isFixed = columns !== undefined || found.every((file) => file.isFixed);
   const source: TableSource = { format, files, versions, isFixed, sizes, reading: table, isStar: facts.isStar, skipped };
+  const { notes = [] } = table;
   if (format === 'parquet') {
-    const known = parquet.map((file, i) => ({
+    const described = parquet.map((file, i) => ({
       ...file,
       ...(partitioned ? { partition: partitioned.places[i]! } : {}),
       ...(columns ? { ranges: knownRanges(found[i]!, columns) } : {}),
     }));
-    return { ...sparseTable(connection, name, known, table.columns, { used }), source, partitioned };
+    return { ...sparseTable(connection, name, described, table.columns, { used }), source, partitioned, notes };
   }
   const ranges = sizes.map((size, i): [number, number, number] => [i, 0, size]);
   const plan = { files, versions, table, instances: [ranges] };
@@ -121,7 +127,7 @@ export async function openSource(
   }
   const pieces = watched(needed(), inputBytesMax, fetching);
   const opened = await openTable(connection, name, { kind: 'files', format: { kind: format }, pieces }, plan, facts, directory);
-  return { ...opened!, source, partitioned, notes: table.notes ?? [] };
+  return { ...opened!, source, partitioned, notes };
 }
 
 /** Packed files have more text than bytes. */

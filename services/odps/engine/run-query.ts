@@ -1,8 +1,10 @@
 import type { DuckDBConnection, DuckDBResult, DuckDBValue } from '@duckdb/node-api';
 import { quotedName } from '../../fuxi/client.ts';
+import { inWordsOfSql } from '../core/in-words-of-sql.ts';
 import type { ResultColumn, SqlAnswer } from '../session-contract.ts';
 import type { OpenQuery } from './open-query.ts';
 import { takeTurn } from './turns.ts';
+import { typesOfValues } from './types-of-values.ts';
 
 /** The result is stored here. Its name is none that people give to tables. */
 export const RESULT = quotedName('result of the query');
@@ -15,7 +17,8 @@ export async function runQuery(query: OpenQuery, values: readonly DuckDBValue[],
   await whileOpen(query, signal, async () => {
     await query.fill();
     signal.throwIfAborted();
-    await takeTurn(signal, () => query.connection.run(`create temp table ${RESULT} as ${query.sql}`, [...values]));
+    const types = await typesOfValues(values);
+    await takeTurn(signal, () => query.connection.run(`create temp table ${RESULT} as ${query.sql}`, [...values], types));
   });
 }
 
@@ -36,7 +39,10 @@ export async function whileOpen<Result>(
   }
 }
 
-export const notesOf = ({ tables, notes }: OpenQuery): string[] => [...tables.flatMap((table) => table.notes ?? []), ...notes];
+export const notesOf = ({ tables, notes }: OpenQuery): string[] => [
+  ...tables.flatMap((table) => table.notes ?? []).map(inWordsOfSql),
+  ...notes,
+];
 
 export async function resultOf(query: OpenQuery, columns: readonly ResultColumn[], signal: AbortSignal): Promise<SqlAnswer> {
   const { connection } = query;

@@ -36,7 +36,7 @@ export async function saveResult(
 }
 
 /** Names are unique here, also where the query gives two columns the same. */
-export async function resultColumns({ connection }: OpenQuery): Promise<{ name: string; type: string }[]> {
+export async function resultColumns({ connection }: Pick<OpenQuery, 'connection'>): Promise<{ name: string; type: string }[]> {
   const answer = await connection.runAndReadAll(`select column_name, column_type from (describe from ${RESULT})`);
   return answer.getRows().map(([name, type]) => ({ name: String(name), type: String(type) }));
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DuckDBValue } from '@duckdb/node-api';
 import { hasCode, messageOf } from '../../base/errors.ts';
-import { askedTypes } from '../../fuxi/client.ts';
+import { type AskedTypes, withAskedTypes } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import type { Change } from '../core/change.ts';
 import { readChange } from '../core/read-change.ts';
@@ -12,7 +12,7 @@ import type { TableStore } from '../store/table-store.ts';
 import { prepareChange } from './changes/prepare-change.ts';
 import { sqlErrorOf } from './errors.ts';
 import { explainQuery, planColumns } from './explain-query.ts';
-import { type GivenTypes, type OpenQuery, openQuery, type QueryServices } from './open-query.ts';
+import { type OpenQuery, openQuery, type QueryOptions, type QueryServices } from './open-query.ts';
 import { resultOf, runQuery } from './run-query.ts';
 import { TARGET } from './target.ts';
 
@@ -85,8 +85,8 @@ export class Session implements SqlSession {
         services: await this.#services(),
         user: this.#user,
         sql,
-        prepareQuery: (query, target) =>
-          this.#prepareRuns(query.sql, signal, target).catch((error) => Promise.reject(query.relocated(error))),
+        prepareQuery: (query, options) =>
+          this.#prepareRuns(query.sql, signal, options).catch((error) => Promise.reject(query.relocated(error))),
         close: (query) => this.#close(query),
       },
       change,
@@ -100,9 +100,14 @@ export class Session implements SqlSession {
   }
 
   /** The first run uses what was looked up to describe the query, unless a table has changed. Later ones look again. */
-  async #prepareRuns(sql: string, signal: AbortSignal, target?: string, runOne: RunQuery = this.#runHereOrElsewhere(sql)): Promise<Runs> {
-    const types = new Map<string, Readonly<Record<string, string>>>();
-    const open = (signal: AbortSignal) => this.#openQuery(sql, types, signal, target);
+  async #prepareRuns(
+    sql: string,
+    signal: AbortSignal,
+    options?: QueryOptions,
+    runOne: RunQuery = this.#runHereOrElsewhere(sql),
+  ): Promise<Runs> {
+    let types: AskedTypes = {};
+    const open = (signal: AbortSignal) => this.#openQuery(sql, types, signal, options);
     const first = await open(signal);
     let ready: OpenQuery | undefined = first;
     const run = async (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery> => {
@@ -111,7 +116,10 @@ export class Session implements SqlSession {
         return query;
       } catch (error) {
         await this.#close(query);
-        if (signal.aborted || !learn(types, error)) throw error;
+        // Large files are only looked at in part. A later value can tell that a column has another type.
+        const more = withAskedTypes(types, messageOf(error));
+        if (signal.aborted || !more) throw error;
+        types = more;
         return run(await open(signal), values, signal);
       }
     };
@@ -150,9 +158,8 @@ export class Session implements SqlSession {
     };
   }
 
-  /** On many nodes, if the tables of the query are too large for this process. */
+  /** As a job, if the tables of the query are too large for this process. */
   async #runElsewhere(query: OpenQuery, asked: Pick<AskedQuery, 'text' | 'values'>, signal: AbortSignal, error: unknown): Promise<void> {
-    // Other nodes would count files and rows in other ways.
     const choosesRows = query.tables.some(({ name }) => name === TARGET);
     if (query.tables.length === 0 || choosesRows || !hasCode(sqlErrorOf(error), 'TooLarge')) throw error;
     await this.#runInStages(query, asked, signal);
@@ -164,8 +171,8 @@ export class Session implements SqlSession {
     await stages.run(query, { ...asked, user: this.#user.name, seen: this.#seen }, signal);
   }
 
-  async #openQuery(sql: string, types: GivenTypes, signal: AbortSignal, target: string | undefined): Promise<OpenQuery> {
-    const query = await openQuery(await this.#services(), this.#user, sql, types, signal, target);
+  async #openQuery(sql: string, types: AskedTypes, signal: AbortSignal, options: QueryOptions | undefined): Promise<OpenQuery> {
+    const query = await openQuery(await this.#services(), this.#user, sql, types, signal, options);
     this.#open.add(query);
     return query;
   }
@@ -212,12 +219,3 @@ async function* noRows(): AsyncGenerator<never> {}
 
 const explained = (error: unknown, signal: AbortSignal): unknown =>
   signal.aborted ? new SqlError('Cancelled', 'the query was cancelled', { cause: error }) : sqlErrorOf(error);
-
-/** Large files are only looked at in part. A later value can tell that a column has another type. @returns whether that is news */
-function learn(types: Map<string, Readonly<Record<string, string>>>, failure: unknown): boolean {
-  const asked = askedTypes(messageOf(failure));
-  if (!asked) return false;
-  const known = types.get(asked.table) ?? {};
-  types.set(asked.table, { ...known, ...asked.types });
-  return Object.entries(asked.types).some(([column, type]) => known[column] !== type);
-}

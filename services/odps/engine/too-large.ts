@@ -4,6 +4,4 @@ export const inMiB = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} M
 
 /** @param what has too many bytes, as the beginning of a sentence */
 export const tooLarge = (what: string, bytesMax: number): SqlError =>
-  new SqlError('TooLarge', `${what}, and a query here reads at most ${inMiB(bytesMax)}`, {
-    details: { hint: 'A job with "sql" reads any amount, on several machines.' },
-  });
+  new SqlError('TooLarge', `${what}, and a query here reads at most ${inMiB(bytesMax)}`);

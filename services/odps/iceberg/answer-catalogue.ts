@@ -1,9 +1,11 @@
-/** The REST protocol of Iceberg's catalogues, as far as it reads: https://iceberg.apache.org/rest-catalog-spec. All tables are in one namespace. */
+/** The REST protocol of Iceberg's catalogues, as far as it reads: https://iceberg.apache.org/rest-catalog-spec. Its namespaces are the schemas. */
 import type { FindKey } from '../../access-keys/client.ts';
 import type { Queryable } from '../../base/database.ts';
+import { catalogueName, DEFAULT_NAMESPACE, DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
 import { mayUse } from '../engine/check-rights.ts';
 import { listTables } from '../store/list-tables.ts';
 import { readHistory } from '../store/read-history.ts';
+import { listSchemas } from '../store/schema-store.ts';
 import { IcebergError } from './iceberg-error.ts';
 import { stateLocation } from './locations.ts';
 import { isDescribable } from './schema.ts';
@@ -33,7 +35,6 @@ export interface CatalogueAnswer {
   readonly body?: object;
 }
 
-const NAMESPACE = 'default';
 const ENDPOINTS = ['namespaces', 'namespaces/{namespace}', 'namespaces/{namespace}/tables', 'namespaces/{namespace}/tables/{table}'].map(
   (path) => `GET /v1/{prefix}/${path}`,
 );
@@ -61,19 +62,24 @@ async function answer(context: CatalogueContext, { method, path, query, authoriz
   if (part === 'config') return { defaults: {}, overrides: { 'token-exchange-enabled': 'false' }, endpoints: ENDPOINTS };
   if (version !== 'v1' || part !== 'namespaces' || (kind !== undefined && kind !== 'tables') || rest.length > 0)
     throw new IcebergError('BadRequestException', `the catalogue has no ${path}`);
-  if (namespace === undefined) return { namespaces: query.has('parent') ? [] : [[NAMESPACE]] };
+  const namespaces = (await listSchemas(context.db)).map(({ name }) => namespaceOf(name));
+  if (namespace === undefined) return { namespaces: query.has('parent') ? [] : namespaces.map((name) => [name]) };
   // Spark asks so whether `default.sales.history` is a table. If not, it is the history of `sales`.
-  if (namespace !== NAMESPACE)
-    throw new IcebergError(table ? 'NoSuchTableException' : 'NoSuchNamespaceException', `all tables are in the namespace ${NAMESPACE}`);
-  if (kind === undefined) return { namespace: [NAMESPACE], properties: {} };
-  return table === undefined ? list(context, user) : load(context, user, { table, isPresentOnly: query.get('snapshots') === 'refs', s3 });
+  if (!namespaces.includes(namespace))
+    throw new IcebergError(table ? 'NoSuchTableException' : 'NoSuchNamespaceException', `there is no namespace ${namespace}`);
+  if (kind === undefined) return { namespace: [namespace], properties: {} };
+  if (table === undefined) return list(context, user, namespace);
+  return load(context, user, { table: catalogueName(`${namespace}.${table}`), isPresentOnly: query.get('snapshots') === 'refs', s3 });
 }
 
-async function list({ db, cluster }: CatalogueContext, { holder }: SignedIn): Promise<object> {
+const namespaceOf = (schema: string): string => (schema === DEFAULT_SCHEMA ? DEFAULT_NAMESPACE : schema);
+
+async function list({ db, cluster }: CatalogueContext, { holder }: SignedIn, namespace: string): Promise<object> {
   const tables = (await listTables(db)).filter(
     ({ name, isView, columns }) => !isView && mayUse(holder, 'read', name, cluster) && isDescribable(columns),
   );
-  return { identifiers: tables.map(({ name }) => ({ namespace: [NAMESPACE], name })) };
+  const own = tables.map(({ name }) => partsOf(name)).filter(({ schema }) => namespaceOf(schema) === namespace);
+  return { identifiers: own.map(({ table }) => ({ namespace: [namespace], name: table })) };
 }
 
 async function load(

@@ -30,6 +30,8 @@ export interface QueryToPlan {
   partitions: number;
   /** The functions of users that it calls. The planner knows them. */
   functions?: readonly string[];
+  /** One instance gives all of the result. */
+  hasOneEnd?: boolean;
 }
 
 export interface PlannedStages extends SplitQuery {
@@ -47,14 +49,14 @@ export async function planStages(planner: Planner, query: QueryToPlan): Promise<
       standIns.set(table.name, standIn);
       await connection.run(`create temp view ${quotedName(table.name)} as ${standIn.sql}`);
     }
-    const { sql, functions = [] } = query;
+    const { sql, partitions, functions = [], hasOneEnd = false } = query;
     const statement = await connection.prepare(sql);
     const columns = Array.from({ length: statement.columnCount }, (_, i) => ({
       name: statement.columnName(i),
       type: statement.columnType(i),
     }));
     const described = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)}, optimize := true)::varchar`);
-    const whole = { sql, columns: columns.map(({ name }) => name), tables: [...standIns.keys()], partitions: query.partitions, functions };
+    const whole = { sql, columns: columns.map(({ name }) => name), tables: [...standIns.keys()], partitions, functions, hasOneEnd };
     const split = splitPlan(String(described.getRows()[0]![0]), {
       ...whole,
       tableOf: ({ function_data: data }) => [...standIns.values()].find(({ path }) => path === data?.files?.[0]),

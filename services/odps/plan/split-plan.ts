@@ -30,6 +30,8 @@ export interface PlannedQuery {
   partitions: number;
   /** Of users. */
   functions?: readonly string[];
+  /** One instance gives all of the result. */
+  hasOneEnd?: boolean;
 }
 
 export interface SplitQuery {
@@ -57,7 +59,8 @@ export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
       notes,
       named: new Map(),
     });
-    return { stages: mergeStages([...stages.drafts, lastStage(result, query, stages)]).map(stageOf), notes: [...notes] };
+    const last = lastStage(query.hasOneEnd && result.spread.kind !== 'whole' ? stages.gather(result) : result, query, stages);
+    return { stages: mergeStages([...stages.drafts, last]).map(stageOf), notes: [...notes] };
   } catch (error) {
     if (!(error instanceof CannotSplit)) throw error;
     return { stages: [wholeQuery(query)], notes: [`the whole query: one instance runs it, because ${error.message}`] };

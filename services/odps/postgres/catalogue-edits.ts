@@ -1,7 +1,7 @@
 import { quoted } from '../../fuxi/client.ts';
+import type { Edit } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { formatList, parseArray } from './array-text.ts';
-import type { Edit } from './edited-sql.ts';
 
 /** Types that the engine has under another name. */
 const TYPES: Readonly<Record<string, string>> = {
@@ -52,16 +52,6 @@ export const namesCatalogue = (tokens: readonly Token[]): boolean =>
 export function withUser(tokens: readonly Token[], user: string): Edit[] {
   const named = tokens.filter(({ kind, value }) => kind === 'word' && ['current_user', 'session_user', 'current_role'].includes(value));
   return named.map(({ start, end }) => ({ start, end, text: quoted(user) }));
-}
-
-/** The engine has no schemas. Many clients write `"public"."t"`, and some also the name of the database. */
-export function withoutSchema(tokens: readonly Token[], schema: string): Edit[] {
-  const isName = (at: number): boolean => ['word', 'quoted'].includes(tokens[at]?.kind ?? '');
-  return tokens.flatMap(({ value, start }, i): Edit[] => {
-    if (value !== schema || !isName(i) || tokens[i + 1]?.value !== '.' || !isName(i + 2)) return [];
-    const hasDatabase = tokens[i - 1]?.value === '.' && isName(i - 2);
-    return [{ start: hasDatabase ? tokens[i - 2]!.start : start, end: tokens[i + 1]!.end, text: '' }];
-  });
 }
 
 /**

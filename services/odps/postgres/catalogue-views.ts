@@ -1,8 +1,9 @@
 import { quoted } from '../../fuxi/client.ts';
+import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import { POSTGRES_TYPES } from './postgres-types.ts';
 
 /**
- * Postgres's catalogue, as far as clients ask for it when they connect or list tables: views over two tables, and macros. They are made in a
+ * Postgres's catalogue, as far as clients ask for it when they connect or list tables: views over three tables, and macros. They are made in a
  * DuckDB of its own, and only those that a statement names. Names without a schema find them before DuckDB's own.
  */
 
@@ -31,11 +32,10 @@ const typeRows = POSTGRES_TYPES.map(({ oid, name, bytes, arrayOid, category, ite
 
 /** Filled with what the engine has. The views are made of them. */
 export const OWN_TABLES = `create table own_tables
-    (oid bigint, name varchar, columns integer, rows bigint, bytes bigint, owner varchar, comment varchar, is_view boolean, is_writable boolean);
-  create table own_columns (relation bigint, name varchar, number integer, type bigint, modifier integer, comment varchar)`;
-/** All tables are in it. */
-export const SCHEMA = 'public';
-const SCHEMA_OID = 2200;
+    (oid bigint, schema varchar, name varchar, columns integer, rows bigint, bytes bigint, owner varchar, comment varchar, is_view boolean, is_writable boolean);
+  create table own_columns (relation bigint, name varchar, number integer, type bigint, modifier integer, comment varchar);
+  create table own_schemas (oid bigint, name varchar, owner varchar)`;
+const DEFAULT_SCHEMA_OID = 2200;
 
 /** Numbers of tables of the catalogue itself, which clients look up to find comments. */
 const CATALOGUES = { pg_type: 1247, pg_proc: 1255, pg_class: 1259, pg_database: 1262, pg_constraint: 2606, pg_namespace: 2615 } as const;
@@ -43,9 +43,10 @@ const CATALOGUES = { pg_type: 1247, pg_proc: 1255, pg_class: 1259, pg_database: 
 const ARRAY_RECV = 2400;
 
 const VIEWS: Readonly<Record<string, string>> = {
-  pg_namespace: `select * from (values (11, 'pg_catalog', 10, null::varchar, 0), (${SCHEMA_OID}, '${SCHEMA}', 10, null, 0), (13000, 'information_schema', 10, null, 0))
-    schemas(oid, nspname, nspowner, nspacl, xmin)`,
-  pg_class: `select oid, name as relname, ${SCHEMA_OID} as relnamespace, 0 as reltype, 0 as reloftype, role_of(owner) as relowner, 2 as relam, oid as relfilenode,
+  pg_namespace: `select * from (values (11, 'pg_catalog', 10, null::varchar, 0), (${DEFAULT_SCHEMA_OID}, '${DEFAULT_SCHEMA}', 10, null, 0), (13000, 'information_schema', 10, null, 0))
+    schemas(oid, nspname, nspowner, nspacl, xmin)
+    union all select oid, name, role_of(owner), null, 0 from own_schemas`,
+  pg_class: `select oid, name as relname, coalesce((select min(s.oid) from own_schemas s where s.name = own_tables.schema), ${DEFAULT_SCHEMA_OID}) as relnamespace, 0 as reltype, 0 as reloftype, role_of(owner) as relowner, 2 as relam, oid as relfilenode,
       0 as reltablespace, ceil(bytes / 8192)::integer as relpages, rows::float as reltuples, 0 as relallvisible, 0 as reltoastrelid, false as relhasindex, false as relisshared,
       'p' as relpersistence, if(is_view, 'v', 'r') as relkind, columns as relnatts, 0 as relchecks, false as relhasrules, false as relhastriggers, false as relhassubclass,
       false as relrowsecurity, false as relforcerowsecurity, true as relispopulated, 'd' as relreplident, false as relispartition, 0 as relrewrite,
@@ -67,14 +68,14 @@ const VIEWS: Readonly<Record<string, string>> = {
       null::varchar as datacl, 0 as xmin`,
   pg_roles: `select distinct role_of(owner) as oid, owner as rolname, false as rolsuper, true as rolinherit, false as rolcreaterole, false as rolcreatedb, true as rolcanlogin,
       false as rolreplication, false as rolbypassrls, -1 as rolconnlimit, null::varchar as rolpassword, null::timestamptz as rolvaliduntil, null::varchar[] as rolconfig
-    from (select current_user as owner union select owner from own_tables)`,
+    from (select current_user as owner union select owner from own_tables union select owner from own_schemas)`,
   pg_user:
     'select rolname as usename, oid as usesysid, false as usecreatedb, false as usesuper, false as userepl, false as usebypassrls from pg_roles',
   pg_authid: 'select * from pg_roles',
-  pg_tables: `select '${SCHEMA}' as schemaname, name as tablename, owner as tableowner, null::varchar as tablespace, false as hasindexes,
+  pg_tables: `select schema as schemaname, name as tablename, owner as tableowner, null::varchar as tablespace, false as hasindexes,
       false as hasrules, false as hastriggers, false as rowsecurity from own_tables where not is_view`,
-  pg_views: `select '${SCHEMA}' as schemaname, name as viewname, owner as viewowner, null::varchar as definition from own_tables where is_view`,
-  pg_stat_user_tables: `select oid as relid, '${SCHEMA}' as schemaname, name as relname, rows as n_live_tup, 0 as n_dead_tup from own_tables where not is_view`,
+  pg_views: `select schema as schemaname, name as viewname, owner as viewowner, null::varchar as definition from own_tables where is_view`,
+  pg_stat_user_tables: `select oid as relid, schema as schemaname, name as relname, rows as n_live_tup, 0 as n_dead_tup from own_tables where not is_view`,
   pg_description: `select oid as objoid, ${CATALOGUES.pg_class} as classoid, 0 as objsubid, comment as description from own_tables where comment is not null
     union all select relation, ${CATALOGUES.pg_class}, number, comment from own_columns where comment is not null`,
   pg_tablespace: `select 1663 as oid, 'pg_default' as spcname, 10 as spcowner, null::varchar as spcacl, null::varchar[] as spcoptions`,
@@ -88,12 +89,12 @@ const VIEWS: Readonly<Record<string, string>> = {
       case relkind when 'v' then 'VIEW' else 'BASE TABLE' end as table_type,
       if(has_table_privilege(pg_class.oid, 'insert'), 'YES', 'NO') as is_insertable_into
     from pg_class join pg_namespace on pg_namespace.oid = relnamespace`,
-  information_schema_views: `select current_database() as table_catalog, '${SCHEMA}' as table_schema, name as table_name, null::varchar as view_definition
+  information_schema_views: `select current_database() as table_catalog, schema as table_schema, name as table_name, null::varchar as view_definition
     from own_tables where is_view`,
-  information_schema_table_privileges: `select owner as grantor, current_user as grantee, current_database() as table_catalog, '${SCHEMA}' as table_schema,
+  information_schema_table_privileges: `select owner as grantor, current_user as grantee, current_database() as table_catalog, schema as table_schema,
       name as table_name, privilege_type, 'NO' as is_grantable, 'NO' as with_hierarchy
     from own_tables, (values ('SELECT'), ('INSERT'), ('DELETE'), ('UPDATE')) privileges(privilege_type) where has_table_privilege(oid, privilege_type)`,
-  information_schema_columns: `select current_database() as table_catalog, '${SCHEMA}' as table_schema, t.name as table_name, c.name as column_name,
+  information_schema_columns: `select current_database() as table_catalog, schema as table_schema, t.name as table_name, c.name as column_name,
       c.number as ordinal_position, null::varchar as column_default, 'YES' as is_nullable,
       case when typcategory = 'A' then 'ARRAY' else format_type(c.type, null) end as data_type, null::integer as character_maximum_length,
       case when c.type = 1700 and modifier > 0 then (modifier - 4) >> 16 end as numeric_precision,
@@ -183,10 +184,12 @@ const MACROS: Readonly<Record<string, string>> = {
   format_type: `(type_oid, modifier) as case when type_oid is not null then coalesce(map {${typeNames.join(', ')}}[type_oid::integer], '???') ||
     case when type_oid = 1700 and modifier > 4 then '(' || ((modifier - 4) >> 16) || ',' || ((modifier - 4) & 65535) || ')' else '' end end`,
   // Each gets a name, or the oid itself.
-  to_regclass: `(given) as coalesce(try_cast(given as bigint), (select min(oid) from own_tables where name = last_name(given::varchar)),
+  to_regclass: `(given) as coalesce(try_cast(given as bigint),
+    (select min(oid) from own_tables where name = last_name(given::varchar) and schema = schema_in(given::varchar)),
     map {${Object.entries(CATALOGUES).map(([name, oid]) => `'${name}': ${oid}`)}}[last_name(given::varchar)])`,
   // Of `"public"."a.b"`, that is `a.b`.
   last_name: `(path) as replace(trim(regexp_extract(path, '("([^"]|"")*"|[^."]*)$'), '"'), '""', '"')`,
+  schema_in: `(path) as coalesce(nullif(last_name(regexp_replace(path, '\\.?("([^"]|"")*"|[^."]*)$', '')), ''), '${DEFAULT_SCHEMA}')`,
   // The numbers of other roles only have to differ.
   role_of: '(role) as if(role = current_user, 10, 16384 + (hash(role) % 1000000000)::bigint)',
   to_regtype: `(given) as coalesce(try_cast(given as bigint),
@@ -209,7 +212,7 @@ const MACROS: Readonly<Record<string, string>> = {
   // As a table. The engine has the function that returns a list.
   string_to_array: '(given, separator) as table select string_split(given, separator) as list',
   pg_get_userbyid: '(role) as (select min(rolname) from pg_roles r where r.oid = role)',
-  pg_table_is_visible: '(relation) as true',
+  pg_table_is_visible: `(relation) as not list_contains((select coalesce(list(t.oid), []) from own_tables t where t.schema <> '${DEFAULT_SCHEMA}'), relation)`,
   pg_tablespace_location: `(tablespace) as ''`,
   pg_char_to_encoding: '(name) as 6',
   pg_statistics_obj_is_visible: '(statistics) as true',
@@ -273,8 +276,8 @@ export function catalogueDefinitions({ user, database, version, settings }: Cata
     current_role: role,
     current_database: `() as ${quoted(database)}`,
     current_catalog: `() as ${quoted(database)}`,
-    current_schema: `() as '${SCHEMA}'`,
-    current_schemas: `(implicit) as ['${SCHEMA}']`,
+    current_schema: `() as '${DEFAULT_SCHEMA}'`,
+    current_schemas: `(implicit) as ['${DEFAULT_SCHEMA}']`,
     version: `() as ${quoted(version)}`,
     current_setting: `(given) as ${settingOf}, (given, missing_ok) as ${settingOf}`,
   };

@@ -1,13 +1,12 @@
 import type { DuckDBValue } from '@duckdb/node-api';
+import type { Edit } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
 import type { ResultColumn, SqlAnswer, SqlSession } from '../session-contract.ts';
 import { type Answer, done, ownStatement, rowsOf, type Statement, textColumns } from './answer.ts';
-import { withoutSchema, withUser } from './catalogue-edits.ts';
-import { SCHEMA } from './catalogue-views.ts';
+import { withUser } from './catalogue-edits.ts';
 import type { CopyOptions } from './copy-options.ts';
 import { Cursors } from './cursors.ts';
-import type { Edit } from './edited-sql.ts';
 import { type EngineStatement, prepareInEngine, type StatementText } from './engine-statement.ts';
 import { OpenRows } from './open-rows.ts';
 import { type Command, parseCommand } from './parse-command.ts';
@@ -25,6 +24,7 @@ const METHODS = { savepoint: 'add', release: 'release', 'rollback to': 'returnTo
 const UNKNOWN_TABLE = '42P01';
 const STAYS = new PostgresError({ sqlState: '01000' }, 'what the transaction has changed stays changed', {
   detail: 'Each change is made for good at once.',
+  hint: 'The rows of the last day can still be read: "show versions t", and "from t at (version => 3)".',
 });
 const OIDS = postgresType('_oid');
 
@@ -121,7 +121,7 @@ export class ClientSession {
       }
     }
     const { engine, measure, user } = this.#options;
-    const all = [...edits, ...withoutSchema(text.tokens, SCHEMA), ...withUser(text.tokens, user)];
+    const all = [...edits, ...withUser(text.tokens, user)];
     return this.#toStatement(await measure(() => prepareInEngine(engine, { ...text, edits: all })), text.tokens);
   }
 

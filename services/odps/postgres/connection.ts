@@ -3,6 +3,7 @@ import { splitStatements, sqlTokens } from '../core/sql-tokens.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
 import type { SqlEngine, SqlUser } from '../session-contract.ts';
 import type { Answer, Statement } from './answer.ts';
+import { asDescribed } from './as-described.ts';
 import { type ClientMessage, type Formats, readClientMessage } from './client-messages.ts';
 import { ClientSession } from './client-session.ts';
 import { toPostgresError } from './engine-error.ts';
@@ -252,7 +253,7 @@ export class Connection {
     const { outbox } = this.#options;
     const portal = this.#portal(name);
     if (!portal.statement) return writeEmptyQuery(outbox);
-    portal.answer ??= await portal.statement.run(portal.values, this.#abort.signal);
+    portal.answer ??= await asDescribed(await portal.statement.run(portal.values, this.#abort.signal), portal.statement.columns);
     if (portal.answer.copy) await sendCopy(outbox, portal.answer);
     else await sendRows(outbox, portal.answer, portal.formats, rowsMax || Number.POSITIVE_INFINITY);
   }

@@ -1,6 +1,6 @@
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import type { SqlCode } from '../contract.ts';
-import type { EditedSql } from './edited-sql.ts';
+import type { EditedSql } from '../core/edited-sql.ts';
 import { PostgresError, SQL_STATES } from './postgres-error.ts';
 
 const STATES: Readonly<Record<SqlCode, string>> = {

@@ -1,7 +1,7 @@
 import type { DuckDBType, DuckDBValue } from '@duckdb/node-api';
+import { type Edit, EditedSql } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import type { PreparedSql, SqlAnswer, SqlSession } from '../session-contract.ts';
-import { type Edit, EditedSql } from './edited-sql.ts';
 import { toPostgresError } from './engine-error.ts';
 import { GUESSES, isOpen, type Parameter, planParameter } from './parameters.ts';
 import { type PostgresType, postgresType, typeByOid } from './postgres-types.ts';

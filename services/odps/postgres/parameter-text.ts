@@ -20,9 +20,13 @@ export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean
 }
 
 function parseScalar(text: string, type: PostgresType): string {
+  if (type.name === 'interval') return withoutPlus(text);
   if (type.category === 'D') return parseTime(text);
   return type.name === 'bytea' ? escapeBytes(parseBytes(text)) : text;
 }
+
+/** Postgres writes `-1 days +23:00:00`, and the engine knows no plus sign there. */
+const withoutPlus = (interval: string): string => interval.replace(/(^| )\+/g, '$1');
 
 function readBinary(from: ByteReader, type: PostgresType): string {
   switch (type.name) {
@@ -54,7 +58,7 @@ function readBinary(from: ByteReader, type: PostgresType): string {
       return readTimestamp(from.int64(), '+00');
     case 'interval': {
       const [micros, days, months] = [from.int64(), from.int32(), from.int32()];
-      return formatInterval({ months, days, micros });
+      return withoutPlus(formatInterval({ months, days, micros }));
     }
     case 'uuid':
       return from.bytes(16).toString('hex');

@@ -45,10 +45,24 @@ const canTake = (own: PostgresType, given: PostgresType): boolean =>
 export const GUESSES: readonly PostgresType[] = ['text', 'int8', '_int8', '_text', 'timestamp'].map(postgresType);
 
 /** `bytes`: as the client sent them. */
-export function parameterValue(bytes: Buffer | null, { type, textType, engineType }: Parameter, binary: boolean): DuckDBValue {
+export function parameterValue(bytes: Buffer | null, { type, textType, engineType, castTo }: Parameter, binary: boolean): DuckDBValue {
   if (bytes === null) return null;
   const text = parameterText(bytes, binary ? type : textType, binary);
+  if (castTo === NUMERIC.sql && /[1-9]/.test(digitsBeyondScale(text)))
+    throw new PostgresError(
+      'outOfRange',
+      `a numeric parameter has more than ${NUMERIC_SCALE} decimals; send it as text, with a cast to its type`,
+    );
   return engineType ? engineValue(text, engineType) : text;
+}
+
+/** What a numeric becomes where the query does not say how many decimals it has. The engine would round further ones. */
+const NUMERIC = postgresType('numeric');
+const NUMERIC_SCALE = 18;
+
+function digitsBeyondScale(text: string): string {
+  const { value = 0n, scale = 0 } = toDecimal(text.trim()) ?? {};
+  return scale > NUMERIC_SCALE ? String(value).slice(NUMERIC_SCALE - scale) : '';
 }
 
 function engineValue(text: string, type: DuckDBType): DuckDBValue {

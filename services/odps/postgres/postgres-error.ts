@@ -32,6 +32,8 @@ export interface ErrorFields {
   readonly position?: number | undefined;
   readonly hint?: string | undefined;
   readonly detail?: string | undefined;
+  /** The function of Postgres that reports such an error. Some drivers look at it. */
+  readonly routine?: string | undefined;
 }
 
 /** An error as clients get it. */
@@ -40,6 +42,7 @@ export class PostgresError extends Error implements ErrorFields {
   readonly position: number | undefined;
   readonly hint: string | undefined;
   readonly detail: string | undefined;
+  readonly routine: string | undefined;
 
   /** `state`: one of the server's own, or the SQLSTATE itself. */
   constructor(
@@ -53,5 +56,6 @@ export class PostgresError extends Error implements ErrorFields {
     this.position = more.position;
     this.hint = more.hint;
     this.detail = more.detail;
+    this.routine = more.routine;
   }
 }

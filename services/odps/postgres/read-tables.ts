@@ -13,22 +13,31 @@ export interface ListedTable {
   readonly isWritable: boolean;
 }
 
-/** What the engine has, from `show all tables`. */
-export async function readTables(engine: Pick<SqlSession, 'prepare'>): Promise<ListedTable[]> {
-  const prepared = await engine.prepare('show all tables');
-  const tables: ListedTable[] = [];
+type Engine = Pick<SqlSession, 'prepare'>;
+/** Gives the values of a row by the names of their columns. */
+type Row = (column: string) => DuckDBValue;
+
+export const readTables = (engine: Engine): Promise<ListedTable[]> => readList(engine, 'show all tables', listedTable);
+
+export const readSchemas = (engine: Engine): Promise<{ name: string; owner: string | null }[]> =>
+  readList(engine, 'show schemas', (get) => ({ name: String(get('name')), owner: text(get('owner')) }));
+
+async function readList<Item>(engine: Engine, sql: string, itemOf: (row: Row) => Item): Promise<Item[]> {
+  const prepared = await engine.prepare(sql);
+  const items: Item[] = [];
   try {
     const { columns, rows } = await prepared.run([], new AbortController().signal);
     const places = new Map(columns.map(({ name }, i) => [name, i]));
-    for await (const portion of rows) tables.push(...portion.map((row) => listedTable((name) => row[places.get(name) ?? -1] ?? null)));
+    for await (const portion of rows) items.push(...portion.map((row) => itemOf((name) => row[places.get(name) ?? -1] ?? null)));
   } finally {
     prepared.close();
   }
-  return tables;
+  return items;
 }
 
-function listedTable(get: (column: string) => DuckDBValue): ListedTable {
-  const text = (value: DuckDBValue | undefined): string | null => (value == null ? null : String(value));
+const text = (value: DuckDBValue | undefined): string | null => (value == null ? null : String(value));
+
+function listedTable(get: Row): ListedTable {
   const list = (name: string): readonly DuckDBValue[] => (get(name) as DuckDBListValue | null)?.items ?? [];
   const [types, comments] = [list('column_types'), list('column_comments')];
   return {

@@ -98,6 +98,7 @@ export function writeError(to: ByteWriter, error: ErrorFields, severity: 'ERROR'
     M: error.message,
     D: error.detail,
     H: error.hint,
+    R: error.routine,
     P: error.position === undefined ? undefined : String(error.position),
   };
   writeMessage(to, severity === 'WARNING' || severity === 'NOTICE' ? 'N' : 'E', () => {

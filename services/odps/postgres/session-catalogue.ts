@@ -1,14 +1,16 @@
 import { createHash } from 'node:crypto';
-import { type DuckDBConnection, DuckDBInstance, type DuckDBType, VARCHAR } from '@duckdb/node-api';
+import { type DuckDBConnection, DuckDBInstance, VARCHAR } from '@duckdb/node-api';
 import { quoted } from '../../fuxi/client.ts';
+import type { Edit } from '../core/edited-sql.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
+import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
+import { typesByName } from '../engine/types-by-name.ts';
 import type { PreparedSql, SqlSession } from '../session-contract.ts';
 import { catalogueEdits, namesCatalogue } from './catalogue-edits.ts';
 import { type CatalogueFacts, catalogueDefinitions, OWN_TABLES } from './catalogue-views.ts';
 import { prepareInDuckDb } from './duckdb-statement.ts';
-import type { Edit } from './edited-sql.ts';
 import { modifierOf, postgresTypeOf } from './postgres-types.ts';
-import { readTables } from './read-tables.ts';
+import { readSchemas, readTables } from './read-tables.ts';
 
 /** Names that mean the catalogue without brackets behind them. Others, such as `version`, can also be columns of the user. */
 const ROLE = /^(current|session)_(user|role|catalog|schema)$/;
@@ -81,17 +83,32 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
 
   async #readTables(connection: DuckDBConnection): Promise<void> {
     const tables = await readTables(this.#engine);
-    const types = await typesOf(connection, new Set(tables.flatMap(({ columns }) => columns.map(({ type }) => type))));
+    const types = await typesByName(connection, new Set(tables.flatMap(({ columns }) => columns.map(({ type }) => type))));
     const tableRows = tables.map(({ name, columns, rows, bytes, owner, comment, isView, isWritable }) =>
-      sqlRow([oidOf(name), name, columns.length, rows, bytes, owner ?? this.#user, comment, isView, isWritable]),
+      sqlRow([
+        oidOf(name),
+        partsOf(name).schema,
+        partsOf(name).table,
+        columns.length,
+        rows,
+        bytes,
+        owner ?? this.#user,
+        comment,
+        isView,
+        isWritable,
+      ]),
     );
     const columnRows = tables.flatMap(({ name: table, columns }) =>
       columns.map(({ name, type, comment }, i) => {
-        const known = types.get(type)!;
+        // What is not known here is shown as text.
+        const known = types.get(type) ?? VARCHAR;
         return sqlRow([oidOf(table), name, i + 1, postgresTypeOf(known).oid, modifierOf(known), comment]);
       }),
     );
-    await connection.run('truncate own_tables; truncate own_columns');
+    const schemas = (await readSchemas(this.#engine)).filter(({ name }) => name !== DEFAULT_SCHEMA);
+    const schemaRows = schemas.map(({ name, owner }) => sqlRow([oidOf(`${name}.`), name, owner ?? this.#user]));
+    await connection.run('truncate own_tables; truncate own_columns; truncate own_schemas');
+    if (schemas.length > 0) await connection.run(`insert into own_schemas values ${schemaRows.join(', ')}`);
     if (tables.length > 0) await connection.run(`insert into own_tables values ${tableRows.join(', ')}`);
     if (columnRows.length > 0) await connection.run(`insert into own_columns values ${columnRows.join(', ')}`);
     this.#freshUntilMs = performance.now() + FRESH_MS;
@@ -100,17 +117,6 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
 
 const sqlRow = (values: readonly (string | number | boolean | null)[]): string =>
   `(${values.map((value) => (typeof value === 'string' ? quoted(value) : String(value))).join(', ')})`;
-
-/** By the names that the engine gives them. What is not known here is shown as text. */
-async function typesOf(connection: DuckDBConnection, names: ReadonlySet<string>): Promise<Map<string, DuckDBType>> {
-  const types = new Map<string, DuckDBType>();
-  for (const name of names) {
-    const statement = await connection.prepare(`select null::${name}`).catch(() => undefined);
-    types.set(name, statement?.columnType(0) ?? VARCHAR);
-    statement?.destroySync();
-  }
-  return types;
-}
 
 async function openDuckDb(): Promise<{ instance: DuckDBInstance; connection: DuckDBConnection }> {
   const settings = {

@@ -16,6 +16,7 @@ interface Setting {
 }
 
 export const QUOTA_GROUP = 'quota_group';
+const SEARCH_PATH = 'search_path';
 
 const NEVER = /(?!)/;
 const SETTINGS: readonly Setting[] = [
@@ -39,7 +40,8 @@ const SETTINGS: readonly Setting[] = [
   // The engine knows no other.
   { name: 'TimeZone', value: 'UTC', reported: true, allows: /^(etc\/)?(utc|gmt|zulu)$/i },
   { name: 'application_name', value: '', reported: true },
-  { name: 'search_path', value: '"$user", public' },
+  // A name without a schema always means the default one.
+  { name: SEARCH_PATH, value: '"$user", public', allows: /^(("?\$user"?|pg_catalog), *)*("?public"?(,.*)?|"?\$user"?|pg_catalog)?$/ },
   { name: 'statement_timeout', value: '0', allows: /^\d+\s*(ms|s|min|h)?$/ },
   { name: 'default_transaction_read_only', value: 'off', reported: true },
   { name: 'transaction_read_only', value: 'off' },
@@ -78,6 +80,8 @@ export class SessionSettings {
     for (const [name, value] of given) {
       const key = name.toLowerCase();
       const setting = byName.get(key);
+      // Nobody is told this one, and queries would read other tables than the client means.
+      if (key === SEARCH_PATH) this.#check(setting, value);
       if (setting && (setting.allows?.test(value) ?? true)) this.#atStart.set(key, value);
     }
   }
@@ -102,12 +106,17 @@ export class SessionSettings {
   set(name: string, value: string | undefined): void {
     const setting = byName.get(name);
     if (!setting && !name.includes('.')) throw unknownSetting(name);
-    if (value !== undefined && setting?.allows && !setting.allows.test(value)) {
-      throw new PostgresError('featureNotSupported', `parameter "${setting.name}" can't be set to "${value}"; it is "${this.get(name)}"`);
-    }
+    if (value !== undefined) this.#check(setting, value);
     if (value === undefined) this.#values.delete(name);
     else this.#values.set(name, value);
     if (setting?.reported) this.#onReport(setting.name, this.get(name));
+  }
+
+  #check(setting: Setting | undefined, value: string): void {
+    if (!setting?.allows || setting.allows.test(value)) return;
+    const hint = setting.name === SEARCH_PATH ? 'Name tables with their schema, as in sales.orders.' : undefined;
+    const message = `parameter "${setting.name}" can't be set to "${value}"; it is "${this.get(setting.name)}"`;
+    throw new PostgresError('featureNotSupported', message, { hint });
   }
 
   /** All settings that have been changed since the start. */

@@ -1,8 +1,9 @@
 /** Shares the tables of a query out to the instances of its stages. */
+import { compressionOf } from '../../fuxi/client.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import { type Piece, shareOut } from '../core/share-out.ts';
 import type { NeededByTable } from '../engine/fill-tables.ts';
-import { bytesOf, type QueryTable } from '../engine/open-source.ts';
+import { bytesOf, type QueryTable, type TableSource } from '../engine/open-source.ts';
 
 export interface SharedTable {
   plan: QueryTablePlan;
@@ -15,6 +16,19 @@ const SHARED_BYTES_MIN = 16 << 20;
 /** Of text. Only the order of joins depends on it. */
 const ROW_BYTES = 100;
 
+const TEXT_PIECE_BYTES = 16 << 20;
+
+/** Text is cut where each line is a row. In CSV, a value can have line ends. */
+function piecesOfText({ format, files, sizes, reading }: TableSource, file: number): Piece[] {
+  const size = sizes[file]!;
+  const isWhole = format === 'csv' || reading.uncut?.includes(file) || compressionOf(files[file]!) || size === 0;
+  if (isWhole) return [{ range: [file, 0, size], bytes: size }];
+  return Array.from({ length: Math.ceil(size / TEXT_PIECE_BYTES) }, (_, i): Piece => {
+    const bytes = Math.min(TEXT_PIECE_BYTES, size - i * TEXT_PIECE_BYTES);
+    return { range: [file, i * TEXT_PIECE_BYTES, bytes], bytes };
+  });
+}
+
 /** Of Parquet, only the row groups that the query needs are shared out. */
 export function shareTables(tables: readonly QueryTable[], needed: NeededByTable, partitions: number): Map<string, SharedTable> {
   // If each instance read even the largest table whole, all would do the same work.
@@ -26,7 +40,7 @@ export function shareTables(tables: readonly QueryTable[], needed: NeededByTable
     const parts = needed.get(table.name);
     const pieces = parts
       ? parts.rowGroups.map(({ file, group, bytes }): Piece => ({ range: [file, group, 1], bytes }))
-      : sizes.map((size, i): Piece => ({ range: [i, 0, size], bytes: size })).filter(({ range: [i] }) => !skipped.has(i));
+      : sizes.flatMap((_, i) => (skipped.has(i) ? [] : piecesOfText(table.source, i)));
     shared.set(table.name, {
       rows: parts?.rows ?? bytes / ROW_BYTES,
       plan: {

@@ -1,5 +1,6 @@
 import type { DuckDBConnection, DuckDBType, DuckDBValue } from '@duckdb/node-api';
 import { quoted } from '../../fuxi/client.ts';
+import { typesOfValues } from '../engine/types-of-values.ts';
 
 /** As DuckDB describes them. Quotes within texts have a backslash there, so no text of a user looks like this. */
 const PARAMETER = /\{"class":"PARAMETER","type":"VALUE_PARAMETER","alias":"(?:[^"\\]|\\.)*","query_location":\d+,"identifier":"(\d+)"\}/g;
@@ -28,7 +29,11 @@ export async function withValues(
 /** A value in DuckDB's description of a query. @param type undefined for that of the value */
 async function constantOf(connection: DuckDBConnection, value: DuckDBValue, type: DuckDBType | undefined): Promise<string> {
   const given = type ? `cast($1 as ${type})` : '$1';
-  const result = await connection.runAndReadAll(`select cast(${given} as varchar), typeof(${given})`, [value]);
+  const result = await connection.runAndReadAll(
+    `select cast(${given} as varchar), typeof(${given})`,
+    [value],
+    await typesOfValues([value]),
+  );
   const [text, exactly] = result.getRows()[0]!;
   const literal = `select cast(${text === null ? 'null' : quoted(String(text))} as ${exactly})`;
   const [described] = await answer(connection, `select json_serialize_sql(${quoted(literal)})::varchar`);

@@ -6,6 +6,7 @@ import type { TableColumn } from '../core/table-columns.ts';
 import { tableExists } from './create-table.ts';
 import { addState } from './publish.ts';
 import { withIds } from './read-tables.ts';
+import { holdSchemaOf } from './schema-store.ts';
 
 interface Altered {
   version: number;
@@ -46,6 +47,7 @@ export async function commentOn(
 /** Its files go with it. Errors: TableExists. */
 export async function renameTable(tx: Queryable, id: string, to: string): Promise<void> {
   await lock(tx, id);
+  await holdSchemaOf(tx, to);
   const taken = await rows(tx, sql`select from odps.tables where name = ${to}`);
   if (taken.length > 0) throw tableExists(to);
   await tx.execute(sql`update odps.tables set name = ${to} where id = ${id}`);

@@ -2,12 +2,14 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import { addFiles, addState } from './publish.ts';
+import { holdSchemaOf } from './schema-store.ts';
 import type { StoredTable } from './stored-table.ts';
 
 export type NewTable = Pick<StoredTable, 'id' | 'name' | 'owner' | 'columns' | 'partitionedBy' | 'files'>;
 
 /** Makes a table with its first state. Errors: TableExists. */
 export async function createTable(tx: Queryable, { id, name, owner, columns, partitionedBy, files }: NewTable): Promise<void> {
+  await holdSchemaOf(tx, name);
   const made = await rows(
     tx,
     sql`insert into odps.tables (id, name, owner, columns, partitioned_by, version)
@@ -22,6 +24,7 @@ export type NewView = Pick<StoredTable, 'name' | 'owner' | 'columns'> & { query:
 
 /** Makes a view. @param replaces an existing one. Errors: TableExists. */
 export async function createView(tx: Queryable, { name, owner, columns, query }: NewView, replaces: boolean): Promise<void> {
+  await holdSchemaOf(tx, name);
   const made = await rows(
     tx,
     sql`insert into odps.tables as t (name, owner, columns, query) values (${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${query})

@@ -13,6 +13,7 @@ import { listTables, type TableSummary } from './list-tables.ts';
 import { type Publication, publish } from './publish.ts';
 import { readStates, readTableAt, type TableState } from './read-table-at.ts';
 import { arePresent, readTables } from './read-tables.ts';
+import { createSchemaStore, type SchemaStore } from './schema-store.ts';
 import { storeFiles } from './store-files.ts';
 import type { StateChoice, StoredTable, TableFile } from './stored-table.ts';
 
@@ -45,6 +46,7 @@ export interface TableStore {
   /** @returns whether it was there */
   drop(name: string): Promise<boolean>;
   functions: FunctionStore;
+  schemas: SchemaStore;
 }
 
 export function createTableStore(db: Database, pangu: PanguClient): TableStore {
@@ -71,5 +73,6 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
       }),
     drop: (name) => inTransaction(db, (tx) => dropTable(tx, name)),
     functions: createFunctionStore(db),
+    schemas: createSchemaStore(db),
   };
 }

@@ -8,12 +8,16 @@ import { type PathServices, pathsFor } from '../../../infra/cli/ui/sql/paths.ts'
 const TABLES = [
   { name: 'cities', columns: ['city', 'net price'] },
   { name: 'sales', columns: ['amount'] },
+  { name: 'eu.orders', columns: ['vat'] },
 ];
 
 test.each([
   ['select ci', ['cities', 'city']],
   ['SEL', ['SELECT']],
   ['select cities.', ['"net price"', 'city']],
+  ['from eu', ['eu']],
+  ['from eu.', ['orders']],
+  ['select orders.', ['vat']],
   ['select c.am', ['amount']],
   ["select 'from' f", ['false', 'filter', 'from', 'full', 'function', 'functions']],
 ])('%s: goes on with words, tables and columns', (before, found) => {

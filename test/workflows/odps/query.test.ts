@@ -1,6 +1,8 @@
+import { ApplicationFailure } from '@temporalio/activity';
 import type { WorkflowFailedError, WorkflowHandle } from '@temporalio/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import { unlikeSamples } from '../../../services/fuxi/core/unlike-samples.ts';
 import { ODPS_QUERY, type PlannedQuery, type QueryProgress } from '../../../services/odps/query-contract.ts';
 import { openStage, play, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 
@@ -47,7 +49,6 @@ it('fails with the reason of a stage', async () => {
   const runBatch = () => Promise.reject(new Error('unexpected'));
   const fails = {
     planQuery: async () => {
-      const { ApplicationFailure } = await import('@temporalio/activity');
       throw ApplicationFailure.create({ nonRetryable: true, type: 'UnknownTable', message: 'there is no table t' });
     },
   };
@@ -58,6 +59,23 @@ it('fails with the reason of a stage', async () => {
   });
   expect(result.failure).toMatchObject({ type: 'UnknownTable', message: 'there is no table t' });
   expect(result.progress.phase).toBe('failed');
+});
+
+it('plans again with the type that a stage asks for, but only once for each', async () => {
+  const asked: unknown[] = [];
+  const planQuery = async ({ types }: { types?: unknown }) => {
+    asked.push(types);
+    return planned;
+  };
+  const onPlan = () => {
+    const message = unlikeSamples('column n: "x" is no BIGINT', { n: 'text' }, 'pangu://local/a.csv');
+    throw ApplicationFailure.create({ nonRetryable: true, type: 'InputCorrupt', message });
+  };
+  const { result } = await play(stage, { plan, runBatch: succeed, onPlan, more: { planQuery } }, async () =>
+    (await ask('unlike', document)).result().catch((error: WorkflowFailedError) => error.cause),
+  );
+  expect(asked).toEqual([undefined, { 'pangu://local/a.csv': { n: 'text' } }]);
+  expect(result).toMatchObject({ type: 'InputCorrupt' });
 });
 
 it('refuses a document with mistakes', async () => {

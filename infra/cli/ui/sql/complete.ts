@@ -1,5 +1,6 @@
 import { quotedName } from '../../../../services/fuxi/sql/database.ts';
 import { sqlTokens } from '../../../../services/odps/core/sql-tokens.ts';
+import { DEFAULT_SCHEMA, partsOf } from '../../../../services/odps/core/table-name.ts';
 
 /** What can be completed in front of the cursor: `text` is its beginning. */
 export interface Typed {
@@ -28,11 +29,15 @@ export interface KnownTable {
   columns: readonly string[];
 }
 
-/** Words of SQL, tables and columns that begin so. */
+/** Words of SQL, schemas, tables and columns that begin so. */
 export function namesFor({ kind, text, table }: Typed, tables: readonly KnownTable[]): string[] {
-  const own = tables.filter(({ name }) => name === table?.toLowerCase());
+  const parts = tables.map(({ name }) => partsOf(name));
+  const before = table?.toLowerCase();
+  const own = tables.filter((_, i) => parts[i]!.table === before);
+  const ofSchema = parts.filter(({ schema }) => schema === before).map((each) => each.table);
   const columns = (own.length > 0 ? own : tables).flatMap((each) => each.columns);
-  const names = (kind === 'column' ? columns : [...tables.map(({ name }) => name), ...columns]).map(inSql);
+  const first = parts.map(({ schema, table }) => (schema === DEFAULT_SCHEMA ? table : schema));
+  const names = (kind !== 'column' ? [...first, ...columns] : ofSchema.length > 0 ? ofSchema : columns).map(inSql);
   const isLoud = text !== '' && text === text.toUpperCase();
   const words = kind === 'column' ? [] : WORDS.map((word) => (isLoud ? word.toUpperCase() : word));
   const found = [...names, ...words].filter((name) => name.toLowerCase().startsWith(text.toLowerCase()));

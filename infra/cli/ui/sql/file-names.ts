@@ -1,4 +1,6 @@
+import { READERS } from '../../../../services/odps/core/read-file-options.ts';
 import { sqlTokens, type Token } from '../../../../services/odps/core/sql-tokens.ts';
+import { is } from '../../../../services/odps/core/token-reader.ts';
 
 /** A table or query comes next. */
 const BEFORE_TABLES: readonly string[] = ['from', 'join', 'describe', 'desc', 'summarize'];
@@ -7,7 +9,7 @@ const QUERIES: readonly string[] = ['select', 'from', 'with', 'describe', 'summa
 /** What ends a list of tables. */
 const CLAUSES: readonly string[] = 'select where group order having limit offset window qualify using on union intersect except'.split(' ');
 
-/** Names of files where tables stand, as in `from 'sales.csv'`. Names with `://` are in the cluster. */
+/** Names of files where tables stand, as in `from 'sales.csv'` and `from read_csv('sales.csv')`. Names with `://` are in the cluster. */
 export function fileNames(sql: string): Token[] {
   const found: Token[] = [];
   /** For each open bracket: whether a table comes next, and whether a comma leads to another one. */
@@ -16,6 +18,8 @@ export function fileNames(sql: string): Token[] {
   for (const [i, token] of tokens.entries()) {
     const { kind, value } = token;
     const level = levels.at(-1)!;
+    const isRead = is(tokens[i - 1], '(') && Object.hasOwn(READERS, tokens[i - 2]?.value ?? '');
+    if (isRead && kind === 'string' && !value.includes('://')) found.push(token);
     if (kind === 'symbol' && value === '(') {
       const first = tokens[i + 1];
       levels.push({ isFunction: !(first && first.kind !== 'string' && QUERIES.includes(first.value)), isNext: false, isList: false });

@@ -36,17 +36,31 @@ export function sqlOutput(format: SqlFormat, columns: readonly QueryColumn[]): S
 
 function jsonOutput(columns: readonly QueryColumn[]): SqlOutput {
   const list = new JsonList();
+  // Columns of a result can have the same name, and keys can't.
+  const keys = uniqueNames(columns.map(({ name }) => name));
   return {
-    add: (row) => list.add(Object.fromEntries(columns.map(({ name, type }, i) => [name, numberIn(row[i]!, type)]))),
+    add: (row) => list.add(Object.fromEntries(columns.map(({ type }, i) => [keys[i], numberIn(row[i]!, type)]))),
     end: () => list.end(),
   };
+}
+
+/** A second `id` is `id_1`. */
+function uniqueNames(names: readonly string[]): string[] {
+  const taken = new Set(names);
+  return names.map((name, i) => {
+    if (names.indexOf(name) === i) return name;
+    let n = 1;
+    while (taken.has(`${name}_${n}`)) n++;
+    taken.add(`${name}_${n}`);
+    return `${name}_${n}`;
+  });
 }
 
 /** Exact numbers come as text. They become numbers where a number of JSON has the same value. */
 function numberIn(value: QueryValue, type: string): QueryValue {
   if (typeof value !== 'string' || !NUMBER.test(type)) return value;
   const digits = value.replace(/^-|\./g, '').replace(/^0+/, '');
-  return digits.length <= EXACT_DIGITS ? Number(value) : value;
+  return digits.length <= EXACT_DIGITS && Number.isFinite(Number(value)) ? Number(value) : value;
 }
 
 /** A double holds all decimal numbers of so many digits. */

@@ -2,7 +2,7 @@ import { widthOf } from '../../../../services/base/columns.ts';
 import { FeitianError } from '../../../../services/base/errors.ts';
 import type { ServiceClient } from '../../../../services/kuafu/contract.ts';
 import { type odpsService, SqlError } from '../../../../services/odps/contract.ts';
-import { EditedSql } from '../../../../services/odps/postgres/edited-sql.ts';
+import { EditedSql } from '../../../../services/odps/core/edited-sql.ts';
 import { writeOut } from '../copy/standard.ts';
 import { formatCount } from '../units.ts';
 import type { LocalFiles } from './local-files.ts';
@@ -15,16 +15,21 @@ export interface Asking {
   odps: Odps;
   files: LocalFiles;
   format: SqlFormat;
+  /** Statements are only explained. */
+  isExplained?: boolean;
   quotaGroup?: string;
 }
 
+/** With its options, so that `analyze` can't follow. */
+const EXPLAIN = { start: 0, end: 0, text: 'explain (analyze false) ' };
+
 /** Prints the answer of one statement. @returns the number of its rows, or undefined when the reader has closed the pipe */
 export async function printAnswer(
-  { odps, files, format, quotaGroup }: Asking,
+  { odps, files, format, isExplained, quotaGroup }: Asking,
   sql: string,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  const edited = new EditedSql(sql, 0, sql.length, await files.lend(sql));
+  const edited = new EditedSql(sql, 0, sql.length, [...(isExplained ? [EXPLAIN] : []), ...(await files.lend(sql))]);
   let output: SqlOutput | undefined;
   let picture: StagesPicture | undefined;
   try {
@@ -48,19 +53,10 @@ export async function printAnswer(
     return isRead ? rows : undefined;
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
-    throw new FeitianError(error.code, files.named(withPlace(sql, inOriginal(error, sql, edited))), { cause: error });
+    throw new FeitianError(error.code, files.named(withPlace(sql, edited.relocated(error))), { cause: error });
   } finally {
     picture?.stop();
   }
-}
-
-/** The service counts characters in the text that it got. */
-function inOriginal(error: SqlError, sql: string, edited: EditedSql): SqlError {
-  const { position } = error.details as { position?: number };
-  if (position === undefined) return error;
-  const before = [...edited.sql].slice(0, position - 1).join('').length;
-  const details = { ...error.details, position: [...sql.slice(0, edited.originalOffset(before))].length + 1 };
-  return new SqlError(error.code, error.reason, { details });
 }
 
 /** Shows the line with the mistake, and points at it. */

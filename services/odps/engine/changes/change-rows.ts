@@ -6,6 +6,7 @@ import type { ChangeOf, Part } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
 import { namedColumn, refuseTwice } from '../../core/given-columns.ts';
 import type { TableColumn } from '../../core/table-columns.ts';
+import { partsOf } from '../../core/table-name.ts';
 import type { StoredTable } from '../../store/stored-table.ts';
 import { checkValues, type GivenColumn } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
@@ -21,7 +22,9 @@ type RowChange = ChangeOf<'update' | 'delete'>;
 const TRIES_MAX = 5;
 
 export async function prepareRowChange(context: ChangeContext, change: RowChange): Promise<PreparedChange> {
-  const runs = await context.prepareQuery(chosenRows(context.sql, change, await findTable(context, change.table)), change.table);
+  const runs = await context.prepareQuery(chosenRows(context.sql, change, await findTable(context, change.table)), {
+    target: change.table,
+  });
   if (runs.first.columns.length !== 2 + valuesOf(change).length) {
     runs.close();
     throw new SqlError('InvalidSql', 'a column gets several values');
@@ -62,7 +65,7 @@ function chosenRows(sql: string, change: RowChange, table: StoredTable): Compose
     const isParameter = /^(\$\w+|\?)$/.test(sql.slice(value.start, value.end));
     query.add(', ', ...(isParameter ? ['cast(', value, ` as ${columns[i]!.type})`] : ['(', value, '\n)']));
   }
-  query.add(` from ${quotedName(TARGET)} as ${quotedName(change.alias ?? change.table)}`);
+  query.add(` from ${quotedName(TARGET)} as ${quotedName(change.alias ?? partsOf(change.table).table)}`);
   return change.where ? query.add(' where (', change.where, '\n)') : query;
 }
 

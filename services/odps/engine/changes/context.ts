@@ -4,7 +4,7 @@ import type { ComposedSql } from '../../core/composed-sql.ts';
 import type { SqlUser } from '../../session-contract.ts';
 import type { StoredTable } from '../../store/stored-table.ts';
 import { checkTable } from '../check-rights.ts';
-import type { OpenQuery, QueryServices } from '../open-query.ts';
+import type { OpenQuery, QueryOptions, QueryServices } from '../open-query.ts';
 import type { Runs } from '../session.ts';
 
 /** What a statement that changes tables works with. */
@@ -13,8 +13,7 @@ export interface ChangeContext {
   user: SqlUser;
   /** The text of the statement. */
   sql: string;
-  /** @param target the table whose rows the query chooses. It has them as the table TARGET, with their places */
-  prepareQuery(query: ComposedSql, target?: string): Promise<Runs>;
+  prepareQuery(query: ComposedSql, options?: QueryOptions): Promise<Runs>;
   close(query: OpenQuery): Promise<void>;
 }
 

@@ -4,9 +4,13 @@ import { exactRows, quoted, quotedName } from '../../../fuxi/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
+import { givenColumns } from '../../core/given-columns.ts';
+import type { FileOptions } from '../../core/read-file-options.ts';
 import { findColumn } from '../../core/table-columns.ts';
+import { checkIntervals } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { notesOf, RESULT } from '../run-query.ts';
+import { resultColumns } from '../save-result.ts';
 import { type ChangeContext, findTable, type PreparedChange } from './context.ts';
 import { openTarget } from './copy-target.ts';
 import { insertRows } from './insert.ts';
@@ -48,24 +52,37 @@ async function writeLocal(
   const [, ending] = /\.(gz|zst)$/i.exec(path) ?? [];
   const packed = ending && format !== 'parquet' ? { compression: PACKED[ending.toLowerCase() as keyof typeof PACKED] } : {};
   const all = Object.entries({ ...packed, ...Object.fromEntries(options) }).map(([name, value]) => `, ${name} ${quoted(value)}`);
+  if (format === 'parquet') await checkIntervals(connection, RESULT, await resultColumns({ connection }));
   const rows = format === 'parquet' ? await exactRows(connection, RESULT) : RESULT;
   const copied = await connection.runAndReadAll(`copy (from ${rows}) to ${quoted(local)} (format ${format}${all.join('')})`);
   return { local, rows: Number(copied.getRows()[0]![0]) };
 }
 
 /** Columns are found by their names. In a file without names, their order counts. */
-export async function prepareCopyFrom(context: ChangeContext, { table, columns, path }: ChangeOf<'copy from'>): Promise<PreparedChange> {
-  const { columns: known } = await findTable(context, table);
-  const runs = await context.prepareQuery(new ComposedSql(context.sql).add(`from ${quotedName(path)}`));
-  const names = runs.first.columns.map(({ name }) => name);
-  const isNamed = names.some((name) => findColumn(known, name));
-  const isByName = !columns && isNamed;
-  if (!columns && !isNamed && !names.every((name) => /^column\d+$/.test(name))) {
-    runs.close();
+export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'copy from'>): Promise<PreparedChange> {
+  const { table, columns } = change;
+  const { path, ...reading } = change.files;
+  const stored = await findTable(context, table);
+  const read = (options: FileOptions | undefined) =>
+    context.prepareQuery(new ComposedSql(context.sql).add(`from ${quotedName(path)}`), {
+      files: { ...reading, ...(options && { options }), named: stored.columns.map(({ name }) => name.toLowerCase()) },
+    });
+  const guessed = await read(reading.options);
+  guessed.close();
+  const [file] = guessed.first.tables;
+  const names = guessed.first.columns.map(({ name }) => name);
+  if (file!.source.reading.columns.length === 0)
+    return { parameters: [], run: async () => ({ command: 'COPY', changed: 0, notes: notesOf(guessed.first) }), close: () => {} };
+  const isNamed = names.some((name) => findColumn(stored.columns, name));
+  if (!columns && !isNamed && !names.every((name) => /^column\d+$/.test(name)))
     throw new SqlError('InvalidSql', `${path} has none of the columns of ${table}, but ${names.join(', ')}`, {
       details: { hint: `Say which column gets what: copy ${table} (…) from …` },
     });
-  }
-  const insert = await insertRows(context, { table, overwrites: false, isByName, ...(columns && { columns }) }, runs);
-  return { ...insert, run: async (values, signal) => ({ ...(await insert.run(values, signal)), command: 'COPY' }) };
+  const insert = { table, overwrites: false, isByName: !columns && isNamed, ...(columns && { columns }) };
+  // Text goes into columns of text as it is written, even if it looks like numbers.
+  const texts = givenColumns(stored, insert, names).flatMap(({ type }, i) => (type === 'VARCHAR' ? [[names[i]!, 'text']] : []));
+  const types = { ...Object.fromEntries(texts), ...reading.options?.types };
+  const runs = await read(file!.source.format === 'csv' ? { ...reading.options, types } : reading.options);
+  const prepared = await insertRows(context, insert, runs);
+  return { ...prepared, run: async (values, signal) => ({ ...(await prepared.run(values, signal)), command: 'COPY' }) };
 }

@@ -3,12 +3,25 @@ import { hasCode } from '../../../base/errors.ts';
 import { SqlError } from '../../contract.ts';
 import { dropColumn, knownColumn, renameColumn } from '../../core/alter-columns.ts';
 import type { Change, ChangeOf } from '../../core/change.ts';
+import { NO_INDEXES } from '../../core/read-definition.ts';
 import { findColumn } from '../../core/table-columns.ts';
-import { checkTable } from '../check-rights.ts';
+import { noSchema } from '../../store/schema-store.ts';
+import { checkSchema, checkTable } from '../check-rights.ts';
 import { type ChangeAnswer, type ChangeContext, countRows, findTable, type PreparedChange } from './context.ts';
 import { dropFunction } from './create-function.ts';
 
-type Definition = 'truncate' | 'drop table' | 'drop view' | 'drop column' | 'rename column' | 'rename table' | 'comment' | 'drop function';
+type Definition =
+  | 'truncate'
+  | 'drop table'
+  | 'drop view'
+  | 'drop column'
+  | 'rename column'
+  | 'rename table'
+  | 'comment'
+  | 'drop function'
+  | 'create schema'
+  | 'drop schema'
+  | 'create index';
 type Work<Kind extends Definition> = (context: ChangeContext, change: ChangeOf<Kind>) => Promise<ChangeAnswer>;
 
 const DEFINITIONS: { readonly [Kind in Definition]: Work<Kind> } = {
@@ -37,6 +50,21 @@ const DEFINITIONS: { readonly [Kind in Definition]: Work<Kind> } = {
     return { command: 'COMMENT' };
   },
   'drop function': dropFunction,
+  async 'create index'(context, { table }) {
+    await findTable(context, table);
+    return { command: 'CREATE INDEX', notes: [`nothing was made, because ${NO_INDEXES}`] };
+  },
+  async 'create schema'({ services, user }, { name, isLenient }) {
+    checkSchema(user, name, services.cluster);
+    const isNew = await services.store.schemas.create(name, user.name);
+    if (!isNew && !isLenient) throw new SqlError('TableExists', `there is a schema ${name} already`);
+    return { command: 'CREATE SCHEMA' };
+  },
+  async 'drop schema'({ services, user }, { name, isLenient }) {
+    checkSchema(user, name, services.cluster);
+    if (!(await services.store.schemas.drop(name)) && !isLenient) throw noSchema(name);
+    return { command: 'DROP SCHEMA' };
+  },
 };
 const ALTERED: ChangeAnswer = { command: 'ALTER TABLE' };
 

@@ -3,19 +3,34 @@ import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
 import { givenColumns } from '../../core/given-columns.ts';
 import { findColumn } from '../../core/table-columns.ts';
+import { columnsOfParameters, valuesQuery } from '../../core/values-query.ts';
 import type { Publication } from '../../store/publish.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
 import { checkValues } from '../check-values.ts';
 import { notesOf, RESULT } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
 import type { Runs } from '../session.ts';
+import { typesByName } from '../types-by-name.ts';
 import { type ChangeContext, countRows, findTable, type PreparedChange } from './context.ts';
 
 type Insert = ChangeOf<'insert'>;
 
 /** `insert into` and `insert overwrite`. */
-export const prepareInsert = async (context: ChangeContext, change: Insert): Promise<PreparedChange> =>
-  insertRows(context, change, await context.prepareQuery(new ComposedSql(context.sql).add(change.query)));
+export async function prepareInsert(context: ChangeContext, change: Insert): Promise<PreparedChange> {
+  const { sql, services } = context;
+  const { rows } = change;
+  if (!rows || change.isByName) return insertRows(context, change, await context.prepareQuery(new ComposedSql(sql).add(change.query)));
+  const columns = givenColumns(
+    await findTable(context, change.table),
+    change,
+    rows[0]!.map(() => ''),
+  );
+  const prepared = await insertRows(context, change, await context.prepareQuery(valuesQuery(sql, rows, columns)));
+  // Some clients send only values of the type that they are told.
+  const wanted = columnsOfParameters(sql, rows, columns);
+  const types = await typesByName(services.database.connection, new Set([...wanted.values()].map(({ type }) => type)));
+  return { ...prepared, parameters: prepared.parameters.map((type, i) => types.get(wanted.get(i)?.type ?? '') ?? type) };
+}
 
 /** @param runs gives the rows. It is closed if they do not fit */
 export async function insertRows(context: ChangeContext, change: Omit<Insert, 'query' | 'kind'>, runs: Runs): Promise<PreparedChange> {

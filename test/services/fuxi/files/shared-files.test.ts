@@ -3,7 +3,7 @@ import { appendFile, mkdir, mkdtemp, readdir, realpath, rm, symlink, truncate, u
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { findFiles } from '../../../../activities/fuxi/find-files.ts';
+import { findFiles } from '../../../../services/fuxi/files/find-files.ts';
 import { SharedFiles } from '../../../../services/fuxi/files/shared-files.ts';
 import { versionOf } from '../../../../services/fuxi/files-contract.ts';
 

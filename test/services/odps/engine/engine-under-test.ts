@@ -26,6 +26,8 @@ export interface EngineUnderTest {
   ask(sql: string, ...values: DuckDBValue[]): Promise<{ columns: string[]; rows: DuckDBValue[][] }>;
   /** Queries that were too large for the engine. They end with the code `Killed`. */
   large: LargeQuery[];
+  /** The next large queries fail with these messages instead. */
+  failures: string[];
   /** What queries have on the local disk. */
   stored(): Promise<string[]>;
   stop(): Promise<void>;
@@ -49,7 +51,7 @@ export async function askIn(session: SqlSession, sql: string, values: readonly D
 }
 
 /** An engine over a small Pangu cluster. */
-export async function startEngine(options: Partial<EngineOptions> = {}): Promise<EngineUnderTest> {
+export async function startEngine(options: Partial<EngineOptions> = {}, sharedDirectories: string[] = []): Promise<EngineUnderTest> {
   const cluster = await startPanguCluster({ nodes: [{ id: 'n1', rack: 'r1' }] });
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-odps-'));
   const scratchDirectory = join(directory, 'scratch');
@@ -57,11 +59,12 @@ export async function startEngine(options: Partial<EngineOptions> = {}): Promise
   const { kuafu } = cluster.cluster;
   const database = openDatabase(cluster.databaseUrl);
   const large: LargeQuery[] = [];
+  const failures: string[] = [];
   const store = createTableStore(database.db, pangu);
   const engine = await createSqlEngine({
     cluster: 'test',
     storage: { pangu, objects: async () => connectObjects(kuafu, 'test') },
-    files: { pangu, objects: kuafu.service(ossFilesService, 'nuwa://test/oss/') },
+    files: { pangu, objects: kuafu.service(ossFilesService, 'nuwa://test/oss/'), sharedDirectories },
     store,
     scratchDirectory,
     memoryMiB: 256,
@@ -73,7 +76,8 @@ export async function startEngine(options: Partial<EngineOptions> = {}): Promise
       async startQuery(_id, { sql }) {
         const [file] = await pangu.glob('/.odps/queries/*/plan.json');
         large.push({ sql, plan: JSON.parse(String(await pangu.readFile(file!.path))) });
-        return { result: () => Promise.reject(new FuxiError('Killed', 'this test has no nodes')) };
+        const failure = failures.shift();
+        return { result: () => Promise.reject(new FuxiError(failure ? 'ProgramFailed' : 'Killed', failure ?? 'this test has no nodes')) };
       },
     }),
     ...options,
@@ -83,6 +87,7 @@ export async function startEngine(options: Partial<EngineOptions> = {}): Promise
     pangu,
     db: database.db,
     large,
+    failures,
     store,
     async ask(sql, ...values) {
       const session = await engine.open(ROOT);

@@ -7,7 +7,7 @@ beforeAll(async () => {
   await odps.pangu.writeFile('/w/sales.csv', 'city,amount\nParis,10\nRome,2\n', { parents: true });
   await odps.ask('create table numbers as select range as id, range * 2 as twice, range % 7 as week from range(5000)');
   await odps.ask('create view small as select id from numbers where id < 10');
-  await odps.ask('create table wide as select range as id, repeat(hash(range)::varchar, 3) as text from range(60000)');
+  await odps.ask('create table wide as select range as id, repeat(hash(range)::varchar, 3) as text from range(120000)');
 }, 60_000);
 afterAll(() => odps?.stop());
 
@@ -19,10 +19,11 @@ const explained = async (sql: string, ...values: []) => {
 
 test('a plan says what is read, where the query runs, and how', async () => {
   const lines = await explained("explain select sum(twice) from numbers join 'pangu://test/w/sales.csv' on id = amount where week = 3");
-  expect(lines.slice(0, 4)).toEqual([
+  expect(lines.slice(0, 5)).toEqual([
     'reads pangu://test/w/sales.csv: 28 B in 1 file',
     expect.stringMatching(/^reads numbers: \S+ KiB of \S+ KiB, in 1 row group of 1 of 1 file$/),
     'runs in this service',
+    'estimate from the bytes: less than a second',
     '',
   ]);
   const plan = lines.slice(4).join('\n');
@@ -38,9 +39,28 @@ test('nothing runs, and nothing is fetched', async () => {
 
 test('a query that is too large for this service shows its stages before it runs', async () => {
   const [, , where, ...stages] = await explained('explain select week, max(text) from wide join numbers using (id) group by week');
-  expect(where).toMatch(/^runs as a job on many nodes: the columns of this query have \d+ MiB/);
-  expect(stages.slice(0, stages.indexOf(''))).toEqual(['stage s1: 4 instances, from wide, numbers', 'stage s2: 1 instance, from s1']);
+  expect(where).toMatch(/^runs as a job on many nodes: it reads \S+ MiB, which is too much/);
+  expect(stages.slice(0, stages.indexOf(''))).toEqual([
+    'stage s1: 4 instances, from wide, numbers',
+    'stage s2: 1 instance, from s1',
+    'estimate from the bytes: about 2 seconds, if 4 processors are free',
+  ]);
   expect((await explained('explain select max(id) from wide'))[1]).toBe('runs in this service');
+});
+
+test('a query that reads a little too much for this service is one task', async () => {
+  await odps.pangu.writeFile('/w/middle.csv', `n\n${'1234567\n'.repeat(200_000)}`);
+  expect((await explained("explain select n, count(*) from 'pangu://test/w/middle.csv' group by n")).slice(1, 4)).toEqual([
+    'runs as one task beside the data: it reads 1.5 MiB, which is too much for this service',
+    'stage s1: 1 instance, from pangu://test/w/middle.csv',
+    'estimate from the bytes: about 1 second',
+  ]);
+});
+
+test('a change of rows runs in this service, however much it reads', async () => {
+  await odps.ask('create table copied as select range as id, repeat(hash(range)::varchar, 3) as text from range(1000)');
+  await odps.ask('delete from copied where text in (select text from wide where id > 0)');
+  expect((await odps.ask('select id from copied')).rows).toEqual([[0n]]);
 });
 
 test('a query that one instance has to run alone says why', async () => {
@@ -54,7 +74,10 @@ test('a query that one instance has to run alone says why', async () => {
 test('a query with a function of a user runs in containers', async () => {
   await odps.ask('create function half(n bigint) returns bigint language python as $$\ndef half(n): return n // 2\n$$');
   const lines = await explained('explain select sum(half(id)) from numbers');
-  expect(lines.slice(1, 3)).toEqual(['runs as a job on many nodes: it calls functions of users', 'stage s1: 1 instance, from numbers']);
+  expect(lines.slice(1, 3)).toEqual([
+    'runs as one task beside the data: it calls functions of users',
+    'stage s1: 1 instance, from numbers',
+  ]);
 });
 
 test('a query that is too large for this service is not analyzed', async () => {

@@ -13,7 +13,7 @@ const objects = {
     return { objects: page, ...(left.length > 2 ? { next: page.at(-1)!.key } : {}) };
   },
 } as Partial<ServiceClient<typeof ossFilesService>> as ServiceClient<typeof ossFilesService>;
-const services: FileServices = { objects, pangu: { glob: async () => [] } };
+const services: FileServices = { objects, pangu: {} as FileServices['pangu'] };
 
 test.each([
   ['oss://photos/a b.csv', ['a b.csv']],

@@ -53,6 +53,8 @@ test.each([
   ['that is quick', 'select 2 from t', { ms: 0 }],
   ['with many rows', 'select 3 from t', { rows: 10_001 }],
   ['that asks for the time', 'select today() from t', {}],
+  ['that asks for the time without brackets', 'select current_timestamp from t', {}],
+  ['that asks for the local time', 'select current_localtimestamp() from t', {}],
   ['with a type that Parquet lacks', 'select 4 from t', { value: '1::hugeint' }],
   ['with an interval', 'select 5 from t', { value: "interval '1 microsecond'" }],
 ])('the result of a query %s is not kept', async (_, sql, options) => {

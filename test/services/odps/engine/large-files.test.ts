@@ -46,6 +46,18 @@ test('files beyond the limit are read by instances on other nodes', async () => 
   expect(await odps.pangu.glob('/.odps/queries/**')).toEqual([]);
 });
 
+test('instances share the lines of one JSON file', async () => {
+  await odps.pangu.writeFile('/w/lines.json', `{"pad": "${'-'.repeat(1012)}"}\n`.repeat(100 << 10));
+  await expect(odps.ask("select count(*) from 'pangu://test/w/lines.json'")).rejects.toMatchObject({ code: 'Killed' });
+  const { instances } = odps.large.pop()!.plan.tables['pangu://test/w/lines.json']!;
+  expect(instances.flat().map((range) => range.map((bytes) => bytes / 2 ** 20))).toEqual([
+    [0, 0, 32],
+    [0, 32, 16],
+    [0, 48, 32],
+    [0, 80, 20],
+  ]);
+});
+
 test('a query that needs more memory than there is fails with advice', async () => {
   const sql = 'select sum(length(x)) from (select list(range::varchar || repeat(chr(97), 1000)) as x from range(10000000))';
   await expect(odps.ask(sql)).rejects.toMatchObject({ code: 'TooLarge', details: { hint: expect.stringContaining('job') } });
@@ -92,6 +104,10 @@ test('of a large Parquet file, only the columns that a query reads are fetched',
   expect((await odps.ask(`select count(*) from ${wide}`)).rows).toEqual([[450000n]]);
   expect((await odps.ask(`select id, twice from ${wide} where id = 449999`)).rows).toEqual([[449999n, 899998n]]);
 
+  await expect(odps.ask(`select max(pad) from ${wide}`)).rejects.toMatchObject({ code: 'Killed' });
+  expect(odps.large.pop()!.plan.stages.map(({ instances }) => instances)).toEqual(['one']);
+  // One task that runs out of memory is followed by stages.
+  odps.failures.push('Out of Memory Error: could not allocate');
   await expect(odps.ask(`select max(pad) from ${wide}`)).rejects.toMatchObject({ code: 'Killed' });
   const { plan } = odps.large.pop()!;
   // Four instances share five row groups, of which the last one is small.

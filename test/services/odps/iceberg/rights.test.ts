@@ -62,6 +62,16 @@ test.each([
   if (method !== 'HEAD') expect(answer.body.error).toMatchObject({ code: status, message: expect.any(String) });
 });
 
+test('a schema is a namespace', async () => {
+  await odps.ask('create schema eu');
+  await odps.ask('create table eu.small as select 2 as id');
+  expect((await ask('ann', 'namespaces')).body.namespaces).toEqual([['default'], ['eu']]);
+  expect((await ask('ann', 'namespaces/eu/tables')).body.identifiers).toEqual([{ namespace: ['eu'], name: 'small' }]);
+  const { id } = (await odps.store.read(['eu.small']))[0]!;
+  expect((await ask('ann', 'namespaces/eu/tables/small')).body.metadata['table-uuid']).toBe(id);
+  expect((await ask('bob', 'namespaces/eu/tables/small')).status).toBe(404);
+});
+
 test('a type that Iceberg lacks is named', async () => {
   const { body } = await ask('ann', 'namespaces/default/tables/odd');
   expect(body.error.message).toBe('the column n has the type UBIGINT, which Iceberg lacks: store it as another type');

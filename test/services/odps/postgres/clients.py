@@ -68,8 +68,8 @@ def inspect():
 def data_frames():
     frame = pandas.read_sql("select id, price, played from games where id < 5", engine)
     portions = sum(1 for _ in pandas.read_sql("select * from games", engine, chunksize=1000))
-    frame.to_sql("copied", engine, index=False)
-    frame.to_sql("copied", engine, index=False, if_exists="append")
+    frame.to_sql("copied", engine)
+    frame.to_sql("copied", engine, if_exists="append")
     copied = pandas.read_sql_table("copied", engine)
     with engine.connect() as connection:
         connection.exec_driver_sql("drop table copied")
@@ -108,9 +108,37 @@ def with_asyncpg():
     return asyncio.run(ask())
 
 
+def schemas():
+    with engine.connect() as connection:
+        connection.exec_driver_sql("create schema eu")
+    pandas.DataFrame({"n": [1, 2]}).to_sql("games", engine, schema="eu", index=False)
+    inspector = sqlalchemy.inspect(engine)
+    found = [inspector.get_schema_names(), inspector.get_table_names(), inspector.get_table_names("eu")]
+    read = pandas.read_sql_table("games", engine, schema="eu")["n"].tolist()
+    with engine.connect() as connection:
+        connection.exec_driver_sql("drop table eu.games; drop schema eu")
+    return [*found, read]
+
+
+def changed_table():
+    async def ask():
+        connection = await asyncpg.connect(URL)
+        await connection.execute("create table changing (a bigint, b decimal(38, 25))")
+        await connection.execute("insert into changing values ($1, $2)", 77, decimal.Decimal("0.1234567890123456789012345"))
+        before = dict(await connection.fetchrow("from changing"))
+        await connection.execute("drop table changing; create table changing as select 'abcdefgh' as b, 1.5::float as a")
+        after = dict(await connection.fetchrow("from changing"))
+        span = await connection.fetchval("select $1::interval", datetime.timedelta(hours=-1))
+        await connection.execute("drop table changing")
+        await connection.close()
+        return [before, after, span.total_seconds()]
+
+    return asyncio.run(ask())
+
+
 def shown(value):
     return value.hex() if isinstance(value, bytes) else str(value)
 
 
-STEPS = [parameters, binary, server_cursor, cursor_with_hold, copy_binary, pipeline, cancel, inspect, data_frames, with_asyncpg]
+STEPS = [parameters, binary, server_cursor, cursor_with_hold, copy_binary, pipeline, cancel, inspect, data_frames, with_asyncpg, schemas, changed_table]
 json.dump({step.__name__: step() for step in STEPS}, sys.stdout, default=shown)

@@ -51,6 +51,19 @@ describe('files and tables', () => {
     await sql`drop table codes`;
   });
 
+  test('are not read from the default schema by a client that asks for another one', async () => {
+    await expect(sql`set search_path = eu, public`).rejects.toMatchObject({ hint: expect.stringContaining('with their schema') });
+    await sql`set search_path = public, eu`;
+    const other = postgres(url, { max: 1, connection: { search_path: 'eu' } });
+    await expect(other`from games limit 1`).rejects.toMatchObject({ code: '0A000' });
+    await other.end();
+  });
+
+  test('get no numeric parameter that would be rounded', async () => {
+    const numeric = (text: string) => sql.typed(text, 1700);
+    await expect(sql`select ${numeric('0.1234567890123456789')} as n`).rejects.toMatchObject({ code: '22003' });
+  });
+
   test('explain is answered with lines of text', async () => {
     const result = await sql.unsafe('explain select * from games where id = 4');
     expect(result.command).toBe('EXPLAIN');
@@ -143,6 +156,8 @@ describe('Python', () => {
     data_frames: [5000, 25, '2024-03-05 10:00:00', 5],
     with_asyncpg: [game, [1, 2], 5000, ['timeout', 1]],
     cancel: ['57014', 1],
+    schemas: [['eu', 'information_schema', 'public'], ['games'], ['games'], [1, 2]],
+    changed_table: [{ a: 77, b: '0.1234567890123456789012345' }, { b: 'abcdefgh', a: 1.5 }, -3600],
   };
 
   test.for(Object.entries(all))('%s', ([name, expected], { skip }) => {

@@ -47,7 +47,10 @@ export async function startMemoryEngine(): Promise<MemoryEngine> {
           const own = await instance.connect();
           connections.push(own);
           await own.run("set errors_as_json = true; set timezone = 'UTC'");
-          return counted(await prepareInDuckDb(own, sql), counts);
+          return counted(
+            await prepareInDuckDb(own, sql === 'show schemas' ? "select 'public' as name" : sql.replace(/(feitian\.)?"?public"?\./g, '')),
+            counts,
+          );
         },
         async close() {
           users.delete(user);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { EditedSql } from '../../../../services/odps/core/edited-sql.ts';
 import { splitStatements, sqlTokens } from '../../../../services/odps/core/sql-tokens.ts';
-import { EditedSql } from '../../../../services/odps/postgres/edited-sql.ts';
 import { parseCommand } from '../../../../services/odps/postgres/parse-command.ts';
 
 const statements = (sql: string): string[] =>

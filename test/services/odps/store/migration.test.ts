@@ -5,6 +5,7 @@ import { migrateDatabase } from '../../../../infra/database.ts';
 import { type OpenDatabase, openDatabase } from '../../../../services/base/database.ts';
 import { readTableAt } from '../../../../services/odps/store/read-table-at.ts';
 import { readTables } from '../../../../services/odps/store/read-tables.ts';
+import { listSchemas } from '../../../../services/odps/store/schema-store.ts';
 import { type TestPostgres, withPostgres } from '../../../helpers/postgres.ts';
 
 /** When the first tables were made, without states. */
@@ -26,6 +27,7 @@ test('tables from before there were states are whole after the migration', async
   await applyMigrations(sql, readMigrations().split(FIRST_TABLES).until);
   await sql`insert into odps.tables (name, owner, columns) values ('sales', 'user/root', '[{"name": "city", "type": "VARCHAR"}, {"name": "total", "type": "DECIMAL(38,0)"}]')`;
   await sql`insert into odps.tables (name, owner, columns) values ('empty', 'user/ann', '[{"name": "x", "type": "INTEGER"}]')`;
+  await sql`insert into odps.tables (name, owner, columns) values ('eu.sales', 'user/ann', '[{"name": "x", "type": "INTEGER"}]')`;
   await sql`insert into odps.table_files (path, "table", bytes, rows) values ('/.odps/tables/a.parquet', 'sales', 700, 3), ('/.odps/tables/b.parquet', 'sales', 500, 1)`;
   await sql.end();
 
@@ -49,6 +51,7 @@ test('tables from before there were states are whole after the migration', async
       { path: '/.odps/tables/b.parquet', size: 500, rows: 1, ...file },
     ],
   });
+  expect((await listSchemas(database.db)).map(({ name }) => name)).toEqual(['public', 'eu']);
   expect(empty).toMatchObject({ name: 'empty', version: 1, files: [] });
   expect(await readTableAt(database.db, 'sales', { atMs: Date.now() + 1_000 })).toEqual(sales);
 });

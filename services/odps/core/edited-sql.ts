@@ -1,3 +1,5 @@
+import { SqlError } from '../contract.ts';
+
 /** Replaces the text from `start` to `end`. */
 export interface Edit {
   readonly start: number;
@@ -5,9 +7,10 @@ export interface Edit {
   readonly text: string;
 }
 
-/** A part of a client's text, with edits for the engine. Errors of the engine are shown at their place in the client's text. */
+/** A part of a statement, with edits. Errors in the edited text can be shown at their place in the original. */
 export class EditedSql {
   readonly sql: string;
+  readonly #original: string;
   readonly #from: number;
   readonly #edits: readonly Edit[];
 
@@ -22,8 +25,18 @@ export class EditedSql {
       at = edit.end;
     }
     this.sql = sql + original.slice(at, end);
+    this.#original = original;
     this.#from = start;
     this.#edits = sorted;
+  }
+
+  /** The same error with its place in the original. Places count characters, from 1. */
+  relocated(error: SqlError): SqlError {
+    const { position } = error.details as { position?: number };
+    if (position === undefined) return error;
+    const before = [...this.sql].slice(0, position - 1).join('').length;
+    const details = { ...error.details, position: [...this.#original.slice(0, this.originalOffset(before))].length + 1 };
+    return new SqlError(error.code, error.reason, { details });
   }
 
   /** Of an offset in `sql`. A place in an edit is that where the edit begins. */

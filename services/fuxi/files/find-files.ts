@@ -1,6 +1,6 @@
-import { hasCode } from '../../services/base/errors.ts';
-import type { FileFinder, FoundFile } from '../../services/fuxi/files-contract.ts';
-import { patternBelow } from '../../services/pangu/core/glob-pattern.ts';
+import { hasCode } from '../../base/errors.ts';
+import { patternBelow } from '../../pangu/client.ts';
+import type { FileFinder, FoundFile } from '../files-contract.ts';
 
 /**
  * Finds the files for an input pattern: the file with exactly this name, or all files below the directory with this name, or else all files that match the

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { findFiles } from '../../../activities/fuxi/find-files.ts';
-import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
+import { findFiles } from '../../../../services/fuxi/files/find-files.ts';
+import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
 
 let cluster: PanguCluster;
 beforeAll(async () => {

@@ -1,0 +1,58 @@
+import { newId } from '../../services/base/ids.ts';
+import { readSplits } from '../../services/fuxi/client.ts';
+import { type InputFormat, type Splits, taskDirectory } from '../../services/fuxi/contract.ts';
+import { TASKS_MAX, type Task } from '../../services/fuxi/core/document.ts';
+import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
+import { namedAfter, tasksOfStages } from '../../services/fuxi/core/task-stages.ts';
+import type { TaskQuery } from '../../services/fuxi/sql-contract.ts';
+import { PART_BYTES } from '../../services/odps/core/query-size.ts';
+import { beating } from '../beating.ts';
+import type { FuxiServices } from './services.ts';
+
+const LINES = { columns: [{ name: 'line', type: 'VARCHAR' }] };
+
+/**
+ * Cuts a task into the stages of its query, if one instance would have to answer for much input. @param planned for that one instance
+ * @returns without stages if the task stays as it is
+ */
+export async function cutTask(
+  services: Pick<FuxiServices, 'pangu' | 'cutTask'>,
+  runId: string,
+  task: Task,
+  planned: PlannedTask,
+): Promise<{ stages?: Task[]; notes: string[] }> {
+  const { program, input, output } = task;
+  const isWhole = task.instances === 'auto' && planned.instances === 1 && output.kind === 'files' && !task.gang;
+  if (!('sql' in program) || input.kind !== 'files' || !isWhole) return { notes: [] };
+  const partBytes = Math.min(...input.sources.map(({ splitBytes = PART_BYTES }) => splitBytes));
+  if (planned.inputBytes <= partBytes) return { notes: [] };
+  const inputs = Object.entries({ input: { format: input.format, splits: planned.splits! }, ...planned.sideInputs });
+  const tables = await Promise.all(inputs.map(([name, each]) => tableOf(services, name, each)));
+  if (tables.some(({ reading }) => reading.columns.length === 0)) return { notes: [] };
+  const { plan, notes } = await beating(() => services.cutTask({ sql: program.sql, tables, partBytes }));
+  if (!plan) return { notes };
+  if (plan.stages.length > TASKS_MAX) return { notes: [`one instance runs the whole query, because it has ${plan.stages.length} stages`] };
+  const named = namedAfter(task.name, plan);
+  // An attempt that took too long may still be writing when the next one does.
+  const path = `${taskDirectory(runId, task.name)}/stages-${newId()}.json`;
+  await services.pangu.writeFile(path, JSON.stringify(named), { parents: true });
+  const hidden = tables.flatMap(({ leftOut }) => leftOut);
+  return { stages: tasksOfStages(named, path, task), notes: [`its query runs in ${plan.stages.length} stages`, ...notes, ...hidden] };
+}
+
+async function tableOf(
+  { pangu }: Pick<FuxiServices, 'pangu'>,
+  name: string,
+  { format, splits }: { format: InputFormat; splits: Splits },
+): Promise<TaskQuery['tables'][number] & { leftOut: readonly string[] }> {
+  const { files, versions, instances, table = LINES, leftOut = [] } = await readSplits(pangu, splits);
+  const sizes = files.map(() => 0);
+  for (const [file, start, length] of instances.flat()) sizes[file] = Math.max(sizes[file]!, start + length);
+  return {
+    name,
+    format: format.kind as TaskQuery['tables'][number]['format'],
+    files: files.map((path, i) => ({ path, size: sizes[i]!, version: versions?.[i] ?? '' })),
+    reading: table,
+    leftOut,
+  };
+}

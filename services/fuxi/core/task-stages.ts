@@ -1,0 +1,52 @@
+/**
+ * A task with SQL over much input runs as the stages of its query, such as `total.s1`, `total.s2` and `total`. That is decided when the job is planned. The last stage
+ * keeps the name of the task, and writes its output.
+ */
+import type { QueryPlan } from '../query-contract.ts';
+import type { Job, OneDestination, Task } from './document.ts';
+import { stagesRead } from './query-tasks.ts';
+
+/** The same plan, whose stages have the names of their tasks. */
+export function namedAfter(task: string, plan: QueryPlan): QueryPlan {
+  const nameOf = (stage: string): string => (stage === plan.stages.at(-1)!.name ? task : `${task}.${stage}`);
+  const stages = plan.stages.map((stage) => {
+    const reads = Object.entries(stage.reads).map(([table, read]) => [
+      table,
+      'stage' in read ? { ...read, stage: nameOf(read.stage) } : read,
+    ]);
+    return { ...stage, name: nameOf(stage.name), reads: Object.fromEntries(reads) };
+  });
+  return { ...plan, stages };
+}
+
+/** @param plan with the names of tasks. @param path of the plan in Pangu */
+export function tasksOfStages({ stages, partitions }: QueryPlan, path: string, task: Task): Task[] {
+  const { labels, resources, maxAttempts, backup } = task;
+  return stages.map((stage): Task => {
+    const from = stagesRead(stage).map(({ name }) => name);
+    const outputs = stages.flatMap((reader) =>
+      stagesRead(reader).flatMap(({ name, by }): OneDestination[] =>
+        name === stage.name ? [{ kind: 'shuffle', to: reader.name, by }] : [],
+      ),
+    );
+    const isLast = stage.name === task.name;
+    return {
+      name: stage.name,
+      program: { operator: 'query', plan: path, stage: stage.name },
+      instances: stage.instances === 'all' ? partitions : 1,
+      // Only the last stage uses several threads.
+      resources: isLast ? resources : { ...resources, cpu: Math.min(1, resources.cpu) },
+      ...(labels ? { labels } : {}),
+      maxAttempts,
+      backup,
+      input: from.length > 0 ? { kind: 'shuffle', from } : { kind: 'none' },
+      output: isLast ? task.output : outputs.length === 1 ? outputs[0]! : { kind: 'several', outputs },
+    };
+  });
+}
+
+/** @param stages by the task that they replace */
+export function withStages(job: Job, stages: Readonly<Record<string, Task[]>> = {}): Job {
+  const tasks = job.order.flatMap((name) => (Object.hasOwn(stages, name) ? stages[name]! : [job.tasks[name]!]));
+  return { ...job, tasks: Object.fromEntries(tasks.map((task) => [task.name, task])), order: tasks.map(({ name }) => name) };
+}

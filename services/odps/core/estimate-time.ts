@@ -1,0 +1,24 @@
+/** A rough estimate of the time that a query takes, from the bytes that it reads. It knows nothing of joins that make many rows, or of slow functions. */
+import { quantity } from '../../base/units.ts';
+
+/** What one processor of 2 GHz gets through. Parquet: the queries of TPC-H. Text: a sum by groups. */
+const BYTES_PER_SECOND = { parquet: 60e6, csv: 50e6, json: 50e6, lines: 50e6 };
+/** To start the instances of a stage. */
+const STAGE_SECONDS = 1;
+
+/** @param job if the query runs as one */
+export function estimateTime(
+  read: readonly { format: keyof typeof BYTES_PER_SECOND; bytes: number }[],
+  job?: { partitions: number; stages: readonly unknown[] },
+): string {
+  const { partitions = 1, stages = [] } = job ?? {};
+  const work = read.reduce((sum, { format, bytes }) => sum + bytes / BYTES_PER_SECOND[format], 0);
+  const seconds = work / partitions + stages.length * STAGE_SECONDS;
+  return `estimate from the bytes: ${roughly(seconds)}${partitions > 1 ? `, if ${quantity(partitions, 'processor')} are free` : ''}`;
+}
+
+function roughly(seconds: number): string {
+  if (seconds < 1) return 'less than a second';
+  const [count, unit] = seconds < 60 ? [seconds, 'second'] : seconds < 3_600 ? [seconds / 60, 'minute'] : [seconds / 3_600, 'hour'];
+  return `about ${quantity(Number(count.toPrecision(1)), unit)}`;
+}

@@ -1,0 +1,11 @@
+/** Jobs and queries read files with the same code, whose advice names fields of a job document. In SQL, these are options of a function. */
+const WORDS: readonly [RegExp, string][] = [
+  [/set "header": true in "table"/, "write read_csv('…', header = true)"],
+  [/Read them as inputs of their own, or set "header" in "table"/, "Read them as tables of their own, or write read_csv('…', header = …)"],
+  [/set "encoding" in "table"/, "write read_csv('…', encoding = '…')"],
+  [/"table": \{ "encoding": "windows-1252" \} beside "format"/, "read_csv('…', encoding = 'windows-1252')"],
+  [/with "format": "parquet"/, "with read_parquet('…')"],
+  [/What helps is "table": \{"types":(.*)\} beside the "format" of .*/s, "Set its type, as in read_csv('…', types = $1)"],
+];
+
+export const inWordsOfSql = (message: string): string => WORDS.reduce((text, [job, sql]) => text.replace(job, sql), message);

@@ -1,0 +1,102 @@
+/** Finds the files, tables and past states that a statement names, and gives each of them one name for DuckDB. */
+import { createHash } from 'node:crypto';
+import type { Node } from '../../fuxi/client.ts';
+import { SqlError } from '../contract.ts';
+import type { Edit } from '../core/edited-sql.ts';
+import { type FileReading, READERS, readFileCall } from '../core/read-file-options.ts';
+import { closing, rename, replace, shortenColumns, type TableReference } from '../core/rename-tables.ts';
+import { sqlTokens, type Token } from '../core/sql-tokens.ts';
+import { catalogueName, isSystemSchema } from '../core/table-name.ts';
+import { refuseIn, TokenReader } from '../core/token-reader.ts';
+import { placeOf } from './errors.ts';
+import { type NamedState, nameState } from './named-states.ts';
+import { TARGET } from './target.ts';
+
+export interface NamedFiles extends FileReading {
+  /** Of their table in the query. */
+  name: string;
+  /** In the text, from 1. */
+  position: number;
+}
+
+export interface NamedTables {
+  files: NamedFiles[];
+  /** What may be tables of the catalogue, or names within the statement. In lower case, and with their schema if one is written. */
+  names: string[];
+  states: NamedState[];
+  edits: Edit[];
+}
+
+export interface NamingOptions {
+  /** The table that the text has as TARGET. */
+  target?: string | undefined;
+  /** Makes the names of past states differ from those in other statements. */
+  scope?: string;
+}
+
+const FILES = /^(pangu|oss|file):\/\//;
+
+export const isReader = (part: Node): boolean =>
+  part.type === 'TABLE_FUNCTION' && Object.hasOwn(READERS, String((part.function as Node).function_name).toLowerCase());
+
+/** @param parts of DuckDB's description of the statement */
+export function nameTables(sql: string, parts: readonly Node[], { target, scope = '' }: NamingOptions): NamedTables {
+  const found: NamedTables = { files: [], names: [], states: [], edits: [] };
+  const bytes = Buffer.from(sql);
+  let known: Token[] | undefined;
+  // Most statements need no edit, and a long one has many tokens.
+  const tokens = (): Token[] => (known ??= sqlTokens(sql));
+  const tables = parts.filter((part) => isReader(part) || part.type === 'BASE_TABLE' || part.type === 'SHOW_REF');
+  // The parser copies some subqueries.
+  for (const part of new Map(tables.map((part) => [`${part.query_location} ${part.table_name}`, part])).values()) {
+    if (target !== undefined && part.table_name === TARGET) continue;
+    const before = Number(part.query_location ?? 0);
+    const first = (): number => {
+      const start = String(bytes.subarray(0, before)).length;
+      return tokens().findIndex((token) => token.start === start);
+    };
+    if (isReader(part)) {
+      const call = tokens().slice(first(), closing(tokens(), first() + 1) + 1);
+      const files = readFileCall(new TokenReader(call, refuseIn(sql)));
+      const name = `${files.path} (${createHash('sha256').update(JSON.stringify(files)).digest('hex').slice(0, 12)})`;
+      if (!FILES.test(files.path)) throw noFiles(files.path, placeOf(sql, before));
+      found.files.push({ ...files, name, position: placeOf(sql, before) });
+      found.edits.push(replace(call[0]!, call.at(-1)!, name));
+      continue;
+    }
+    const written = [part.catalog_name, part.schema_name, part.table_name].filter(Boolean).map(String);
+    const path = written.join('.');
+    // DuckDB takes any name with a slash for a file.
+    if (/[/\\]/.test(path)) {
+      const position = placeOf(sql, before);
+      if (!FILES.test(path) || written.length > 1) throw noFiles(path, position);
+      if (part.at_clause) throw new SqlError('InvalidSql', 'only tables have versions', { details: { position } });
+      found.files.push({ path, name: path, position });
+      continue;
+    }
+    if (part.type === 'SHOW_REF' || isSystemSchema(String(part.schema_name).toLowerCase())) continue;
+    const name = written.slice(-2).join('.').toLowerCase();
+    const reference = (): TableReference => ({ first: first(), parts: written, hasAlias: part.alias !== '' });
+    if (part.at_clause) {
+      const state = { table: catalogueName(name), as: `/${scope}${found.states.length}`, unit: (part.at_clause as NamedState).unit };
+      const { wanted, edits } = nameState({ sql, tokens: tokens() }, reference(), state);
+      found.states.push({ ...state, wanted });
+      found.edits.push(...edits);
+      continue;
+    }
+    found.names.push(name);
+    if (written.length > 1) found.edits.push(rename(tokens(), reference(), name));
+  }
+  if (parts.some(({ column_names: names }) => Array.isArray(names) && names.length > 2)) {
+    const read = [...found.names.map(catalogueName), ...found.states.map(({ table }) => table), target ?? ''];
+    found.edits.push(...shortenColumns(tokens(), new Set(read), found.edits));
+  }
+  return { ...found, names: [...new Set(found.names)], files: found.files.filter(isFirst) };
+}
+
+const isFirst = ({ name }: NamedFiles, i: number, all: readonly NamedFiles[]): boolean => all.findIndex((each) => each.name === name) === i;
+
+function noFiles(path: string, position: number): SqlError {
+  const hint = "Files of the cluster are named 'pangu://<cluster>/<path>', 'oss://<bucket>/<key>' or 'file:///<shared directory>/<path>'.";
+  return new SqlError('UnknownTable', `there is no table ${path}`, { details: { position, hint } });
+}

@@ -1,0 +1,42 @@
+/** Decides how the files of a path are read as a table. */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { endOf, planParquet, type UsedFiles } from '../../fuxi/client.ts';
+import { pathColumns, planTable } from '../../tables/client.ts';
+import { type TableReading, tableOptionsSchema } from '../../tables/contract.ts';
+import { SqlError } from '../contract.ts';
+import type { FileFormat } from '../core/format-of-name.ts';
+import { findColumn } from '../core/table-columns.ts';
+import type { Source } from './open-source.ts';
+
+interface ReadingOptions {
+  format: FileFormat;
+  files: Parameters<typeof endOf>[1][];
+  /** The columns that the query names, in lower case. */
+  named: ReadonlySet<string>;
+  /** That an earlier run has asked for. */
+  types: Readonly<Record<string, string>> | undefined;
+  directory: string;
+  used: UsedFiles;
+}
+
+/** The options that formats other than CSV have. */
+const OPTIONS: Partial<Record<FileFormat, readonly string[]>> = { json: ['types', 'encoding'], parquet: [] };
+
+export async function planReading(
+  connection: DuckDBConnection,
+  { name, options = {} }: Pick<Source, 'name' | 'options'>,
+  { format, files, named, types, directory, used }: ReadingOptions,
+): Promise<TableReading> {
+  if (Object.keys(options).some((option) => OPTIONS[format]?.includes(option) === false))
+    throw new SqlError('InvalidSql', format === 'json' ? 'JSON has only the options types and encoding' : 'Parquet has no options');
+  const { data: given, error } = tableOptionsSchema.safeParse(options);
+  if (error) throw new SqlError('InvalidSql', `the option ${String(error.issues[0]!.path[0]).toLowerCase()} ${error.issues[0]!.message}`);
+  const table =
+    format === 'parquet'
+      ? await planParquet(connection, files, directory, (file) => endOf(used, file))
+      : await planTable(files, format, named, { ...given, types: { ...types, ...given.types } });
+  if (table.columns.length === 0) return { ...table, notes: [`${name} is empty`] };
+  // A column that the files have themselves is read there.
+  const ofPaths = pathColumns(files.map(({ path }) => path)).filter(({ name }) => !findColumn(table.columns, name));
+  return { ...table, columns: [...table.columns, ...ofPaths] };
+}

@@ -1,0 +1,31 @@
+import { VARCHAR } from '@duckdb/node-api';
+import type { Answer } from './answer.ts';
+import { PostgresError } from './postgres-error.ts';
+import { postgresTypeOf } from './postgres-types.ts';
+import type { OutputColumn } from './result-values.ts';
+
+const TEXT = postgresTypeOf(VARCHAR);
+
+/**
+ * A client reads rows by the columns that it was told when the statement was prepared. Tables and files can have changed since.
+ * @returns the answer with those columns. Errors: PostgresError, if the client would misread it.
+ */
+export async function asDescribed(answer: Answer, described: readonly OutputColumn[]): Promise<Answer> {
+  const { columns, rows, copy } = answer;
+  if (copy) return answer;
+  const isSame = ({ type }: OutputColumn, i: number): boolean => type === described[i]!.type;
+  // Where a parameter has no type, its column is described as text.
+  const fits = (column: OutputColumn, i: number): boolean => isSame(column, i) || described[i]!.type === TEXT;
+  const isMoved = ({ name }: OutputColumn, i: number): boolean =>
+    name !== described[i]!.name && described.some((other) => other.name === name);
+  if (columns.length === described.length && columns.every(fits) && !columns.some(isMoved))
+    return { ...answer, columns: columns.map((column, i) => (isSame(column, i) ? column : asText(column))) };
+  await rows.close();
+  // By these words and this routine, drivers know that they must prepare the statement again.
+  throw new PostgresError('featureNotSupported', 'cached plan must not change result type', {
+    routine: 'RevalidateCachedQuery',
+    detail: 'A table has changed since the statement was prepared, or a large file has a value of another type than its samples.',
+  });
+}
+
+const asText = (column: OutputColumn): OutputColumn => ({ ...column, type: TEXT, binary: (value, to) => to.text(column.text(value)) });

@@ -1,0 +1,34 @@
+import type { QueryPlan } from '../../fuxi/query-contract.ts';
+import type { OpenQuery } from '../engine/open-query.ts';
+import { planStages } from '../plan/plan-stages.ts';
+import type { ResultColumn } from '../session-contract.ts';
+import { shareTables } from './table-plans.ts';
+import { withViews } from './with-views.ts';
+
+export interface CutQuery {
+  plan: QueryPlan;
+  /** What runs as one instance, and why. */
+  notes: string[];
+  columns: ResultColumn[];
+}
+
+/** Cuts a query into stages, and shares its tables out to their instances. @param hasOneEnd one instance gives all of the result */
+export async function cutQuery(
+  { sql, views, tables, functions, needed, planner }: Pick<OpenQuery, 'sql' | 'views' | 'tables' | 'functions' | 'needed' | 'planner'>,
+  partitions: number,
+  hasOneEnd = false,
+): Promise<CutQuery> {
+  const shared = shareTables(tables, await needed(), partitions);
+  const { stages, notes, columns } = await planStages(await planner(), {
+    sql: withViews(sql, views),
+    partitions,
+    hasOneEnd,
+    functions: functions.map(({ name }) => name),
+    tables: tables.map(({ name, columns }) => {
+      const { rows, plan } = shared.get(name)!;
+      return { name, columns, rows, isSmall: plan.instances.length === 1 };
+    }),
+  });
+  const plans = Object.fromEntries([...shared].map(([name, { plan }]) => [name, plan]));
+  return { plan: { stages, partitions, tables: plans, ...(functions.length > 0 ? { functions } : {}) }, notes, columns };
+}

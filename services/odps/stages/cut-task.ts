@@ -1,0 +1,60 @@
+/** Cuts the SQL of a job's task into stages, as that of a large query. It runs where the job is planned, so it needs no role `odps`. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { messageOf } from '../../base/errors.ts';
+import { chooseTypes, LocalFiles, openPlanner, type Planner, queryFacts, type Storage, sortedAsNumbers } from '../../fuxi/client.ts';
+import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts';
+import { partitionsFor } from '../core/query-size.ts';
+import { bytesRead, chooseParts } from '../engine/fill-tables.ts';
+import { openSource, type QueryTable, type SourceServices } from '../engine/open-source.ts';
+import { cutQuery } from './cut-query.ts';
+import { dependsOnOrder } from './depends-on-order.ts';
+
+export function createTaskCutter(storage: Storage, sharedDirectories: readonly string[]): CutTask {
+  const services = { storage, files: { sharedDirectories }, inputBytesMax: 0 };
+  return async (query) => {
+    const planner = await openPlanner(await mkdtemp(join(tmpdir(), 'feitian-stages-')));
+    try {
+      return await cutTask(services, planner, query);
+    } catch (error) {
+      // One instance needs no plan. It reports what is wrong with the query or its files.
+      return whole(`it can't be planned: ${messageOf(error)}`);
+    } finally {
+      planner.close();
+      await rm(planner.directory, { recursive: true, force: true });
+    }
+  };
+}
+
+const whole = (reason: string): TaskStages => ({ notes: [`one instance runs the whole query, because ${reason}`] });
+
+async function cutTask(services: SourceServices, planner: Planner, asked: TaskQuery): Promise<TaskStages> {
+  const { connection, directory } = planner;
+  const options = {
+    facts: await queryFacts(connection, asked.sql),
+    types: undefined,
+    directory,
+    fetching: { signal: new AbortController().signal },
+    used: new LocalFiles(directory, Number.POSITIVE_INFINITY).begin(),
+  };
+  const tables: QueryTable[] = [];
+  for (const table of asked.tables) tables.push(await openSource(services, connection, table, options));
+  if (await chooseTypes(connection, asked.sql, tables, false)) return whole("it can't be planned from its inputs alone");
+  const reason = await dependsOnOrder(connection, asked.sql);
+  if (reason) return whole(reason);
+  const columns = tables.flatMap((table) => table.columns);
+  const query = {
+    sql: await sortedAsNumbers(connection, asked.sql, columns),
+    tables,
+    views: [],
+    functions: [],
+    planner: async () => planner,
+  };
+  const needed = await chooseParts({ ...query, connection });
+  const partitions = partitionsFor(bytesRead(tables, needed), 1, asked.partBytes);
+  if (partitions === 1) return { notes: [] };
+  // The result is one file, as that of a single instance is.
+  const { plan, notes } = await cutQuery({ ...query, needed: async () => needed }, partitions, true);
+  return plan.stages.length > 1 ? { plan, notes } : { notes };
+}

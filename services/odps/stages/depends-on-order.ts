@@ -1,0 +1,35 @@
+/**
+ * One instance reads the rows of a task in the order of its files. SQL does not promise that, but queries such as `select row_number() over () from input` rely on it.
+ * Stages would give them other answers.
+ */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { type Node, nodesIn, quoted } from '../../fuxi/client.ts';
+
+/** Aggregates whose value depends on the order of rows, or that take the first of equal rows. */
+const ORDERED =
+  /^(any_value|arbitrary|array_agg|arg_?(max|min).*|first|group_concat|json_group_.*|last|list|listagg|(max|min)_by|mode|string_agg)$/;
+
+/** @returns why the answer can depend on that order */
+export async function dependsOnOrder(connection: DuckDBConnection, sql: string): Promise<string | undefined> {
+  const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
+  const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: unknown };
+  if (!statements) return 'the columns of a pivot depend on all rows';
+  const [what] = nodesIn(statements).flatMap((node) => unordered(node) ?? []);
+  return what && `${what} without "order by" takes rows in the order of the files`;
+}
+
+const isEmpty = (list: unknown): boolean => !Array.isArray(list) || list.length === 0;
+
+function unordered(node: Node): string | undefined {
+  const name = String(node.function_name).toLowerCase();
+  if (node.class === 'FUNCTION') return ORDERED.test(name) && isEmpty((node.order_bys as Node).orders) ? name : undefined;
+  if (node.class === 'WINDOW') {
+    const isOfAllRows =
+      node.type === 'WINDOW_AGGREGATE' && !ORDERED.test(name) && !/ROW/.test(`${node.start} ${node.end}`.replace('CURRENT_ROW_RANGE', ''));
+    return isOfAllRows || !isEmpty(node.orders) ? undefined : name;
+  }
+  const modifiers = (node.modifiers ?? []) as Node[];
+  if (modifiers.some(({ type }) => type === 'ORDER_MODIFIER')) return undefined;
+  if (modifiers.some(({ type }) => String(type).startsWith('LIMIT'))) return 'limit';
+  return modifiers.some(({ distinct_on_targets: targets }) => !isEmpty(targets)) ? 'distinct on' : undefined;
+}

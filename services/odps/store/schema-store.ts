@@ -1,0 +1,47 @@
+import { sql } from 'drizzle-orm';
+import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
+import { SqlError } from '../contract.ts';
+import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
+
+export interface SchemaStore {
+  /** The default one first. It has no owner. */
+  list(): Promise<{ name: string; owner: string | null }[]>;
+  /** @returns false if it was there */
+  create(name: string, owner: string): Promise<boolean>;
+  /** @returns whether it was there. Errors: InvalidSql, if it has tables. */
+  drop(name: string): Promise<boolean>;
+}
+
+export const createSchemaStore = (db: Database): SchemaStore => ({
+  list: () => listSchemas(db),
+  create: async (name, owner) =>
+    name !== DEFAULT_SCHEMA &&
+    (await rows(db, sql`insert into odps.schemas values (${name}, ${owner}) on conflict do nothing returning name`)).length > 0,
+  drop: (name) => inTransaction(db, (tx) => dropSchema(tx, name)),
+});
+
+export const listSchemas = async (db: Queryable): ReturnType<SchemaStore['list']> => [
+  { name: DEFAULT_SCHEMA, owner: null },
+  ...(await rows<{ name: string; owner: string }>(db, sql`select name, owner from odps.schemas order by name`)),
+];
+
+async function dropSchema(tx: Queryable, name: string): Promise<boolean> {
+  if (name === DEFAULT_SCHEMA) throw new SqlError('InvalidSql', `the schema ${name} can't be dropped`);
+  // This waits for those who are making a table in it.
+  const dropped = await rows(tx, sql`delete from odps.schemas where name = ${name} returning name`);
+  const left = await rows(tx, sql`select from odps.tables where starts_with(name, ${`${name}.`}) limit 1`);
+  if (left.length > 0) throw new SqlError('InvalidSql', `the schema ${name} has tables or views: drop them first`);
+  return dropped.length > 0;
+}
+
+/** Keeps the schema of a new table from being dropped until the transaction ends. Errors: UnknownTable. */
+export async function holdSchemaOf(tx: Queryable, table: string): Promise<void> {
+  const { schema } = partsOf(table);
+  if (schema === DEFAULT_SCHEMA) return;
+  if ((await rows(tx, sql`select from odps.schemas where name = ${schema} for share`)).length === 0) throw noSchema(schema);
+}
+
+export const noSchema = (name: string): SqlError =>
+  new SqlError('UnknownTable', `there is no schema ${name}`, {
+    details: { hint: '"show schemas" lists them, and "create schema" makes one.' },
+  });

@@ -1,0 +1,128 @@
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DuckDBInstance } from '@duckdb/node-api';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { askIn, type EngineUnderTest, startEngine } from './engine-under-test.ts';
+
+let odps: EngineUnderTest;
+let shared: string;
+beforeAll(async () => {
+  shared = await mkdtemp(join(tmpdir(), 'feitian-test-shared-'));
+  odps = await startEngine({}, [shared]);
+});
+afterAll(async () => {
+  await odps?.stop();
+  await rm(shared, { recursive: true });
+});
+
+const textsOf = async (sql: string, ...values: number[]) => (await odps.ask(sql, ...values)).rows.map((row) => row.map(String).join('|'));
+
+async function parquetOf(query: string): Promise<Buffer> {
+  const connection = await (await DuckDBInstance.create()).connect();
+  await connection.run(`copy (${query}) to '${shared}/made.parquet'`);
+  connection.closeSync();
+  return readFile(`${shared}/made.parquet`);
+}
+
+test('an inserted value does not depend on the values of other rows', async () => {
+  await odps.ask('create table mixed (id bigint, exact decimal(38, 3), text text, large double)');
+  await odps.ask(
+    "insert into mixed values (9007199254740993, 12345678901234567890.123, 1.5, $1), (1e3, 5e-1, 2, 1), (null, '1', '007', null)",
+    1e20,
+  );
+  expect(await textsOf('from mixed')).toEqual([
+    '9007199254740993|12345678901234567890.123|1.5|100000000000000000000',
+    '1000|0.500|2|1',
+    'null|1.000|007|null',
+  ]);
+  await expect(odps.ask('insert into mixed (id) values (1), (7.5)')).rejects.toThrow('7.5 does not fit into the column id');
+});
+
+test('long ids stay whole beside Parquet files with doubles', async () => {
+  const files = ['select 9007199254740993 as id union all select 2', 'select unnest([1.5, 2])::double as id'];
+  for (const [i, query] of files.entries()) await odps.pangu.writeFile(`/ids/${i}.parquet`, await parquetOf(query), { parents: true });
+  expect(await textsOf("from 'pangu://test/ids'")).toEqual(['9007199254740993', '2', '1.5', '2']);
+});
+
+test('a long id in a query stays whole where numbers in text are sorted', async () => {
+  await odps.pangu.writeFile('/sorted.csv', 'id,price\n9007199254740993,9.10\n9007199254740993,10.5\n9007199254740992,1.0\n');
+  expect(await textsOf("select price from 'pangu://test/sorted.csv' where id = 9007199254740993 order by price")).toEqual(['9.10', '10.5']);
+});
+
+test.each(["'pangu://test/spelled.csv'", "(select v from 'pangu://test/spelled.csv')", "(from read_csv('pangu://test/spelled.csv'))"])(
+  'the largest of numbers in several spellings is the same in %s',
+  async (from) => {
+    await odps.pangu.writeFile('/spelled.csv', 'v\n9\n10\n1.5\n1.50\n');
+    expect(await textsOf(`select max(v) from ${from}`)).toEqual(['10']);
+  },
+);
+
+test('months in directories keep their zeros, and can be compared with numbers', async () => {
+  for (const month of ['01', '10', '2']) await odps.pangu.writeFile(`/months/month=${month}/a.csv`, 'n\n1\n', { parents: true });
+  expect(await textsOf("select month from 'pangu://test/months' order by month")).toEqual(['01', '2', '10']);
+  expect(await textsOf("select month from 'pangu://test/months' where month > 2")).toEqual(['10']);
+});
+
+test('a file without its cluster is an unknown table', async () => {
+  await expect(odps.ask("from 'sales.csv'")).rejects.toMatchObject({
+    code: 'UnknownTable',
+    details: { hint: expect.stringContaining('pangu://') },
+  });
+});
+
+test.each(['1.000001 second', '-1 day', '-5 minutes', '2000 hours'])(
+  'the interval %s, which Parquet would change, is refused',
+  async (text) => {
+    await expect(odps.ask(`create table spans as select interval '${text}' as span`)).rejects.toThrow("can't be stored in Parquet");
+  },
+);
+
+test('other intervals are stored', async () => {
+  await odps.ask("create table spans as select interval '14 months 400 days 1000 hours 1.5 seconds' as span");
+  expect(await textsOf('select span::text from spans')).toEqual(['1 year 2 months 400 days 1000:00:01.5']);
+});
+
+test.each([
+  ['double', "'nan'", "'infinity'"],
+  ['decimal(38, 10)', '1.5', '2.25'],
+  ['timestamptz', "'2026-01-01 10:00:00+02'", "'2026-01-02 00:00:00+00'"],
+])('a condition finds the partition of a %s', async (type, one, other) => {
+  await odps.ask('drop table if exists parted');
+  await odps.ask(`create table parted (id integer, v ${type}, w ${type}) partitioned by (v)`);
+  await odps.ask(`insert into parted values (1, ${one}, ${one}), (2, ${other}, ${other})`);
+  expect([await textsOf(`select id from parted where v = ${one}`), await textsOf(`select id from parted where w = ${one}`)]).toEqual([
+    ['1'],
+    ['1'],
+  ]);
+});
+
+test('a path means the file of exactly that name', async () => {
+  for (const [name, n] of [
+    ['a[1]', 1],
+    ['a1', 2],
+    ['A1', 3],
+  ] as const)
+    await odps.pangu.writeFile(`/named/${name}.csv`, `n\n${n}\n`, { parents: true });
+  expect(await textsOf("from 'pangu://test/named/a[1].csv'")).toEqual(['1']);
+  await expect(odps.ask("from 'pangu://test/named/a1.csv', 'pangu://test/named/A1.csv'")).rejects.toThrow('differ only in capital letters');
+  expect(await textsOf("from 'pangu://test/named/a1.csv', read_csv('pangu://test/named/A1.csv')")).toEqual(['2|3']);
+});
+
+test('files in shared directories are read as they are now, by those who may', async () => {
+  await mkdir(`${shared}/in`);
+  const session = await odps.engine.open({
+    name: 'ann',
+    capabilities: [{ resource: `fuxi://test/files${shared}/in`, operations: ['read'] }],
+  });
+  for (const n of [1, 2]) {
+    await writeFile(`${shared}/in/a.parquet`, await parquetOf(`select ${n} as n`));
+    expect((await askIn(session, `from 'file://${shared}/in/*.parquet'`)).rows).toEqual([[n]]);
+  }
+  await expect(askIn(session, `from 'file://${shared}/made.parquet'`)).rejects.toMatchObject({ code: 'PermissionDenied' });
+  await expect(askIn(session, `from 'file://${shared}/in/../made.parquet'`)).rejects.toThrow();
+  await session.close();
+  const all = await odps.engine.open({ name: 'root', capabilities: [], may: () => true });
+  await expect(askIn(all, "from 'file:///etc/passwd'")).rejects.toThrow(`only below ${shared}`);
+  await all.close();
+});
