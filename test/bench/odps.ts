@@ -1,29 +1,27 @@
-import { createReadStream } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
 import { renderTable } from '../../infra/cli/ui/table.ts';
-import { openCluster, type TestCluster } from '../helpers/cluster.ts';
+import { openCluster } from '../helpers/cluster.ts';
 import { runProcess } from './batch/peers.ts';
 import type { BenchOptions, Row } from './main.ts';
-import { type Answer, openDuckDb, openFeitian, openSpark, type System, tablesIn } from './odps/systems.ts';
+import { smallQuestions } from './odps/small-questions.ts';
+import { type Answer, openDuckDb, openFeitian, openSpark, type System, storeTables } from './odps/systems.ts';
 
 /**
  * The queries of TPC-H: `npm run bench -- odps --peers DIR`, where DIR is made by `python3 -m venv DIR` and
- * `DIR/bin/pip install duckdb==1.5.5 duckdb-extension-tpch==1.5.5 pyspark`. Feitian reads Parquet files in Pangu, and the others the same files on the local disk.
- * All systems take turns, and all answers are compared.
+ * `DIR/bin/pip install duckdb==1.5.5 duckdb-extension-tpch==1.5.5 pyspark==3.5.8`. Feitian reads Parquet files in Pangu, and the others the same files on the local
+ * disk. All systems take turns, and all answers are compared.
  */
 const SCALE = 5;
+/** Of the others. Feitian has its default of 1 GiB. */
 const MEMORY_MIB = 4096;
 
 export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 0.1 : SCALE, peers, only }: BenchOptions): Promise<Row[]> {
   if (peers === undefined) throw new Error('--peers DIR is needed: a Python environment with duckdb, duckdb-extension-tpch and pyspark');
   const python = join(peers, 'bin/python');
   const limits = { threads: availableParallelism(), memoryMiB: MEMORY_MIB };
-  // The role gets as much as the others.
-  Object.assign(process.env, { FEITIAN_ODPS_MEMORY: String(MEMORY_MIB), FEITIAN_ODPS_INPUT: String(MEMORY_MIB) });
   const cluster = await openCluster({ nodes: 1, together: false });
   const systems: System[] = [];
   try {
@@ -47,22 +45,11 @@ export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 
       );
       rows.push({ what: query, figures: times });
     }
-    return [...rows, ...totals(rows)];
+    return [...rows, ...totals(rows), ...(await smallQuestions(cluster.cluster.info))];
   } finally {
     for (const system of systems) await system.close();
     await cluster.stop();
   }
-}
-
-/** @returns the path of each table */
-async function storeTables({ pangu }: TestCluster, data: string): Promise<Record<string, string>> {
-  const paths: Record<string, string> = {};
-  for (const table of await tablesIn(data)) {
-    paths[table] = `pangu://${pangu.cluster}/tpch/${table}`;
-    for (const file of await readdir(join(data, table)))
-      await pipeline(createReadStream(join(data, table, file)), pangu.createWriteStream(`${paths[table]}/${file}`, { parents: true }));
-  }
-  return paths;
 }
 
 const FIRST = 'Feitian, first time';
@@ -74,7 +61,7 @@ async function measure(systems: readonly System[], query: string, rounds: number
   let expected: Answer['rows'] | undefined;
   for (let round = 0; round <= rounds; round++) {
     for (const [system, measured] of times) {
-      const { ms, rows } = await system.ask(query);
+      const { ms, rows } = await system.ask(query, round);
       expected ??= rows;
       if (!isSame(rows, expected)) throw new Error(`query ${query}: ${system.name} gives ${text(rows)} and not ${text(expected)}`);
       if (round > 0) measured.push(ms);
@@ -111,7 +98,7 @@ function totals(rows: readonly Row[]): Row[] {
 
 export function render(rows: readonly Row[]): string {
   const names = Object.keys(rows[0]?.figures ?? {});
-  const lines = rows.map(({ what, figures }) => [what, ...names.map((name) => show(what, Number(figures[name])))]);
+  const lines = rows.map(({ what, figures }) => [what, ...names.map((name) => (name in figures ? show(what, Number(figures[name])) : ''))]);
   return renderTable([{ title: 'query' }, ...names.map((title) => ({ title, align: 'right' as const }))], lines);
 }
 

@@ -22,6 +22,7 @@ test('the attempts of a job are in its history, with their nodes, times and fail
   const attempts = attemptsIn(historyFromJSON(stored).events as HistoryEvent[]);
   const ended = attempts.filter(({ outcome }) => outcome === 'done').map(({ task, instance }) => `${task} ${instance}`);
   expect([...new Set(ended)].sort()).toEqual(['map 0', 'map 1', 'map 2', 'reduce 0', 'reduce 1']);
+  expect(attempts.find(({ outcome }) => outcome === 'done')!.read).toEqual({ bytes: expect.any(Number), records: expect.any(Number) });
   expect(attempts.filter(({ outcome }) => outcome === 'failed')).toEqual([
     expect.objectContaining({
       task: 'map',

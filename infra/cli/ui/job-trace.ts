@@ -14,6 +14,8 @@ export interface TracedAttempt {
   endMs?: number;
   outcome: 'done' | 'failed' | 'killed' | 'running';
   message?: string;
+  /** Of one that is done. */
+  read?: { bytes: number; records: number };
 }
 
 /** The parts of Temporal's history events that matter here. */
@@ -109,7 +111,10 @@ function attemptsOf({ request, startMs, endMs, results, released }: TracedBatch)
     if (result) {
       atMs += result.ms;
       const outcome = result.ok ? 'done' : result.code === 'Killed' ? 'killed' : 'failed';
-      traced.push({ ...one, endMs: atMs, outcome, ...(result.ok ? {} : { message: `${result.code}: ${result.message}` }) });
+      const more = result.ok
+        ? { read: { bytes: result.bytesIn, records: result.recordsIn } }
+        : { message: `${result.code}: ${result.message}` };
+      traced.push({ ...one, endMs: atMs, outcome, ...more });
     } else {
       traced.push({ ...one, ...(endMs === undefined ? {} : { endMs }), outcome: endMs === undefined ? 'running' : 'killed' });
       break;

@@ -1,7 +1,7 @@
 /** The page that `feitian job trace` writes: one line for each container, one bar for each attempt. It needs no network and runs no scripts. */
 import type { Decision } from '../../../services/fuxi/contract.ts';
 import type { TracedAttempt } from './job-trace.ts';
-import { formatCount, formatMs, quantity } from './units.ts';
+import { formatBytes, formatCount, formatMs, quantity } from './units.ts';
 
 export interface Trace {
   id: string;
@@ -60,7 +60,8 @@ function timeline(attempts: readonly TracedAttempt[], startedAtMs: number, tookM
     return `<path d="M${at} 0V${height - 18}" stroke="#dde"/><text x="${at}" y="${height - 4}" text-anchor="${anchor}">${formatMs(share * tookMs)}</text>`;
   });
   const bars = attempts.map((each) => {
-    const { task, instance, attempt, backup, outcome, startMs, endMs = startedAtMs + tookMs, message } = each;
+    const { task, instance, attempt, backup, outcome, startMs, endMs = startedAtMs + tookMs, read } = each;
+    const message = read ? `read ${formatBytes(read.bytes)}, ${quantity(read.records, 'record')}` : each.message;
     const marks = [outcome, ...(backup ? ['backup'] : [])].join(' ');
     const title = `${task} ${instance}, attempt ${attempt}${backup ? ' (backup)' : ''} on ${each.node}: ${outcome}, ${formatMs(endMs - startMs)}`;
     const place = `x="${x(startMs)}" y="${laneOf.get(each.container)! * LANE + 2}" width="${Math.max(1, x(endMs) - x(startMs))}" height="${LANE - 4}"`;

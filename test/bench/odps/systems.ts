@@ -1,11 +1,15 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
 import { DuckDBInstance } from '@duckdb/node-api';
 import postgres from 'postgres';
 import type { ClusterInfo } from '../../../infra/cluster/launch.ts';
+import type { TestCluster } from '../../helpers/cluster.ts';
 
 export interface Answer {
   ms: number;
@@ -14,8 +18,8 @@ export interface Answer {
 
 export interface System {
   name: string;
-  /** @param query its number in TPC-H */
-  ask(query: string): Promise<Answer>;
+  /** @param query its number in TPC-H @param round makes its text new, since results of queries are kept */
+  ask(query: string, round: number): Promise<Answer>;
   close(): Promise<void>;
 }
 
@@ -25,22 +29,23 @@ export interface Limits {
   memoryMiB: number;
 }
 
-/** Through the Postgres protocol, over views on Parquet files in Pangu. */
-export async function openFeitian(
-  { sql: door }: ClusterInfo,
-  queries: Record<string, string>,
-  files: Record<string, string>,
-): Promise<System> {
-  const { address, user, passwordFile } = door!;
+/** @param max how many connections there can be */
+export async function connectSql({ sql }: ClusterInfo, max = 1): Promise<postgres.Sql> {
+  const { address, user, passwordFile } = sql!;
   const { hostname, port } = new URL(`tcp://${address}`);
   const password = await readFile(passwordFile!, 'utf8');
-  const sql = postgres({ host: hostname, port: Number(port), username: user!, password, database: 'feitian', max: 1, onnotice: () => {} });
-  for (const [table, path] of Object.entries(files)) await sql.unsafe(`create view ${table} as from '${path}'`);
+  return postgres({ host: hostname, port: Number(port), username: user!, password, database: 'feitian', max, onnotice: () => {} });
+}
+
+/** Through the Postgres protocol, over views on Parquet files in Pangu. */
+export async function openFeitian(info: ClusterInfo, queries: Record<string, string>, files: Record<string, string>): Promise<System> {
+  const sql = await connectSql(info);
+  for (const [table, path] of Object.entries(files)) await sql.unsafe(`create or replace view ${table} as from '${path}'`);
   return {
     name: 'Feitian',
-    async ask(query) {
+    async ask(query, round) {
       const startedMs = performance.now();
-      const rows = await sql.unsafe(queries[query]!).raw();
+      const rows = await sql.unsafe(queries[query]!.replace(/\w+/, `$& /* ${round} */`)).raw();
       const ms = performance.now() - startedMs;
       return { ms, rows: rows.map((row) => row.map((value) => (value === null ? null : String(value)))) };
     },
@@ -100,4 +105,15 @@ export function openSpark(python: string, data: string, { threads, memoryMiB }: 
 
 export async function tablesIn(data: string): Promise<string[]> {
   return (await readdir(data, { withFileTypes: true })).filter((entry) => entry.isDirectory()).map(({ name }) => name);
+}
+
+/** Copies tables from the local disk into Pangu. @returns the path of each */
+export async function storeTables({ pangu }: TestCluster, data: string): Promise<Record<string, string>> {
+  const paths: Record<string, string> = {};
+  for (const table of await tablesIn(data)) {
+    paths[table] = `pangu://${pangu.cluster}/tables/${table}`;
+    for (const file of await readdir(join(data, table)))
+      await pipeline(createReadStream(join(data, table, file)), pangu.createWriteStream(`${paths[table]}/${file}`, { parents: true }));
+  }
+  return paths;
 }
