@@ -8,7 +8,7 @@ const settings = {
   inputMiB: setting(
     '--odps-input <MiB>',
     'FEITIAN_ODPS_INPUT',
-    'for SQL: how much the files of one query may have',
+    'for SQL: a query that reads more than this runs as a job',
     mebibytes.default(1024),
   ),
 } as const;
