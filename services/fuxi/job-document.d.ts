@@ -117,6 +117,11 @@ export interface JobTableOptions {
   encoding?: string;
   /** Types of DuckDB by column, such as `text` or `decimal(18,2)`. */
   types?: Record<string, string>;
+  /** How dates of `csv` are written, such as `%d.%m.%Y`. */
+  dateFormat?: string;
+  /** How its numbers are written. */
+  decimal?: '.' | ',';
+  thousands?: '.' | ',' | "'" | ' ';
 }
 
 export interface JobFileDestination {
