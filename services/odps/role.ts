@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { type Role, type SettingsOf, setting } from '../roles/contract.ts';
 
-const mebibytes = z.coerce.number('must be a number of MiB').int().min(64);
+const mebibytes = z.coerce.number('must be a number of MiB').int().min(64, 'must be at least 64 MiB');
 
 const settings = {
   memoryMiB: setting('--odps-memory <MiB>', 'FEITIAN_ODPS_MEMORY', 'for SQL: memory of all queries together', mebibytes.default(1024)),

@@ -18,8 +18,10 @@ export async function planTable(
   files: readonly TableFile[],
   format: TableFormat,
   named: ReadonlySet<string> = new Set(),
-  options: TableOptions = {},
+  { encoding, ...others }: TableOptions = {},
 ): Promise<TableReading> {
+  // A decoder would replace what is not UTF-8 without a word.
+  const options: TableOptions = encoding === undefined || /^utf-?8$/i.test(encoding) ? others : { ...others, encoding };
   const reading = format === 'csv' ? await planCsv(files, named, options) : await planJson(files, options);
   return withTypes(options.encoding === undefined ? reading : { ...reading, encoding: options.encoding }, options, format);
 }

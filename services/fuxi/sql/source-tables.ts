@@ -16,7 +16,7 @@ import type { QueryFacts } from './query-facts.ts';
 import { storeCsv, storedName } from './store-csv.ts';
 import { storeFiles, storeLines, storePairs } from './store-input.ts';
 import { inOneSpelling } from './stored-files.ts';
-import { fromSpelling } from './written-values.ts';
+import { fromSpelling, unrounded } from './written-values.ts';
 
 export interface SourceTable {
   name: string;
@@ -87,7 +87,7 @@ export async function openTable(
 /** A cell without text is null. */
 function storedColumn(column: TableColumn, place: number): string {
   const text = `nullif(${storedName(place)}, '')`;
-  const value = column.written ? fromSpelling(text, column, column.written) : inOneSpelling(text, column);
+  const value = column.written ? fromSpelling(text, column, column.written) : inOneSpelling(unrounded(text, column), column);
   return `cast(${value} as ${column.type}) as ${quotedName(column.name)}`;
 }
 

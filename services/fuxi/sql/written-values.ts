@@ -2,18 +2,31 @@ import { numberPattern } from '../../tables/client.ts';
 import type { Spelling, TableColumn } from '../../tables/contract.ts';
 import { quoted } from './database.ts';
 
+/** A double holds all numbers of so many digits. */
+const DOUBLE_DIGITS = 15;
+
 /** @param text SQL for a value as it is written. @returns SQL for the date or number. It fails for a value in another spelling */
-export function fromSpelling(text: string, { name, type }: TableColumn, spelling: Spelling): string {
+export function fromSpelling(text: string, { name, type, isGiven }: TableColumn, spelling: Spelling): string {
   const value = `trim(${text})`;
   const [read, wanted] =
     'dateFormat' in spelling
       ? [`try_strptime(${value}, ${quoted(spelling.dateFormat)})`, `date in the format ${spelling.dateFormat}`]
-      : [numberIn(value, type, spelling), `${type} in the given spelling`];
+      : [
+          numberIn(value, type, spelling, isGiven),
+          `${type} in the given spelling${isGiven ? '' : `, with at most ${DOUBLE_DIGITS} digits`}`,
+        ];
   const failure = `error(${quoted(`column ${name}: `)} || ${text} || ${quoted(` is no ${wanted}`)})`;
   return `case when ${text} is not null then coalesce(${read}, ${failure}) end`;
 }
 
-function numberIn(value: string, type: string, spelling: Extract<Spelling, { decimal: string }>): string {
+function numberIn(value: string, type: string, spelling: Extract<Spelling, { decimal: string }>, isGiven = false): string {
   const plain = `replace(replace(${value}, ${quoted(spelling.thousands)}, ''), ${quoted(spelling.decimal)}, '.')`;
-  return `case when regexp_full_match(${value}, ${quoted(numberPattern(spelling, type))}) then ${plain} end`;
+  const fits = isGiven ? '' : ` and length(regexp_replace(${value}, '[^0-9]', '', 'g')) <= ${DOUBLE_DIGITS}`;
+  return `case when regexp_full_match(${value}, ${quoted(numberPattern(spelling, type))})${fits} then ${plain} end`;
+}
+
+/** DuckDB would round 7.5 if its column is given a type of whole numbers. */
+export function unrounded(text: string, { name, type, isGiven }: TableColumn): string {
+  if (!isGiven || !/^(u?\w*int\d*|u?integer)$/i.test(type)) return text;
+  return `case when regexp_matches(${text}, '\\.[0-9]*[1-9]') then error(${quoted(`column ${name}: `)} || ${text} || ${quoted(` is no ${type}`)}) else ${text} end`;
 }

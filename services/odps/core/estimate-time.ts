@@ -1,7 +1,7 @@
 /** A rough estimate of the time that a query takes, from the bytes that it reads. It knows nothing of joins that make many rows, or of slow functions. */
 import { quantity } from '../../base/units.ts';
 
-/** What one processor of 2 GHz gets through. Parquet: the queries of TPC-H. Text: a sum by groups. */
+/** Rough values for one processor, on the slow side. */
 const BYTES_PER_SECOND = { parquet: 60e6, csv: 50e6, json: 50e6, lines: 50e6 };
 /** To start the instances of a stage. */
 const STAGE_SECONDS = 1;

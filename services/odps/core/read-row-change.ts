@@ -1,4 +1,5 @@
 import type { Change, Part, PartitionChoice } from './change.ts';
+import { closing } from './rename-tables.ts';
 import type { Token } from './sql-tokens.ts';
 import { tableName } from './table-name.ts';
 import { is, TokenReader } from './token-reader.ts';
@@ -34,6 +35,7 @@ export function readInsert(reader: TokenReader): Change {
 
 /** @returns undefined unless these tokens are only `values (…), (…)` */
 function rowsIn(tokens: readonly Token[]): Part[][] | undefined {
+  if (is(tokens[0], '(') && closing(tokens, 0) === tokens.length - 1) return rowsIn(tokens.slice(1, -1));
   const reader = new TokenReader(tokens, (message) => {
     throw new SyntaxError(message);
   });

@@ -58,7 +58,9 @@ const isKept = (from: string, to: string): boolean => from === to || to === 'VAR
 function changes(value: string, from: string, to: string): string {
   const cast = `try_cast(${value} as ${to})`;
   if (from !== 'VARCHAR') return `cast(${cast} as ${from}) is distinct from ${value}`;
-  const wider = /INT|DECIMAL/.test(to) ? 'DOUBLE' : to === 'DATE' ? 'TIMESTAMP' : undefined;
+  if (to === 'FLOAT' || to === 'DOUBLE')
+    return `${value} is not null and (${cast} is null or (regexp_full_match(${value}, '-?[0-9]+') and try_cast(${cast} as hugeint) <> try_cast(${value} as hugeint)))`;
+  const wider = /^(U?\w*INT|U?INTEGER|DECIMAL\(.*\))$/.test(to) ? 'DOUBLE' : to === 'DATE' ? 'TIMESTAMP' : undefined;
   const isLess = wider === undefined ? 'false' : `cast(${cast} as ${wider}) <> try_cast(${value} as ${wider})`;
   const hasZeros = wider === 'DOUBLE' ? `regexp_matches(${value}, '^\\s*[-+]?0[0-9]')` : 'false';
   return `${value} is not null and (${cast} is null or ${isLess} or ${hasZeros})`;

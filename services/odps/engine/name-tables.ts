@@ -4,12 +4,12 @@ import type { Node } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { type FileReading, READERS, readFileCall } from '../core/read-file-options.ts';
-import { closing, rename, replace, shortenColumns, type TableReference } from '../core/rename-tables.ts';
+import { closing, renameTables, replace, type TableReference } from '../core/rename-tables.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
-import { catalogueName, isSystemSchema } from '../core/table-name.ts';
+import { catalogueName, isSystemSchema, partsOf } from '../core/table-name.ts';
 import { refuseIn, TokenReader } from '../core/token-reader.ts';
 import { placeOf } from './errors.ts';
-import { type NamedState, nameState } from './named-states.ts';
+import { cutState, type NamedState } from './named-states.ts';
 import { TARGET } from './target.ts';
 
 export interface NamedFiles extends FileReading {
@@ -47,9 +47,11 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
   // Most statements need no edit, and a long one has many tokens.
   const tokens = (): Token[] => (known ??= sqlTokens(sql));
   const tables = parts.filter((part) => isReader(part) || part.type === 'BASE_TABLE' || part.type === 'SHOW_REF');
+  const references: (() => TableReference)[] = [];
+  const aliased = parts.filter((part) => part.class === undefined && part.alias && part.table_name !== TARGET);
+  const aliases = new Set(aliased.map(({ alias }) => String(alias).toLowerCase()));
   // The parser copies some subqueries.
   for (const part of new Map(tables.map((part) => [`${part.query_location} ${part.table_name}`, part])).values()) {
-    if (target !== undefined && part.table_name === TARGET) continue;
     const before = Number(part.query_location ?? 0);
     const first = (): number => {
       const start = String(bytes.subarray(0, before)).length;
@@ -64,6 +66,13 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
       found.edits.push(replace(call[0]!, call.at(-1)!, name));
       continue;
     }
+    if (target !== undefined && part.table_name === TARGET) {
+      // The statement has given it its own name as an alias, unless the user has chosen one.
+      const hasAlias = part.alias !== partsOf(target).table;
+      if (hasAlias) aliases.add(String(part.alias).toLowerCase());
+      else references.push(() => ({ first: first(), last: first() + 2, table: target, view: TARGET, hasAlias }));
+      continue;
+    }
     const written = [part.catalog_name, part.schema_name, part.table_name].filter(Boolean).map(String);
     const path = written.join('.');
     // DuckDB takes any name with a slash for a file.
@@ -76,21 +85,28 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
     }
     if (part.type === 'SHOW_REF' || isSystemSchema(String(part.schema_name).toLowerCase())) continue;
     const name = written.slice(-2).join('.').toLowerCase();
-    const reference = (): TableReference => ({ first: first(), parts: written, hasAlias: part.alias !== '' });
+    const view = part.at_clause ? `/${scope}${found.states.length}` : name;
+    const table = catalogueName(name);
+    references.push(() => ({ first: first(), last: first() + 2 * (written.length - 1), table, view, hasAlias: part.alias !== '' }));
     if (part.at_clause) {
-      const state = { table: catalogueName(name), as: `/${scope}${found.states.length}`, unit: (part.at_clause as NamedState).unit };
-      const { wanted, edits } = nameState({ sql, tokens: tokens() }, reference(), state);
-      found.states.push({ ...state, wanted });
-      found.edits.push(...edits);
-      continue;
-    }
-    found.names.push(name);
-    if (written.length > 1) found.edits.push(rename(tokens(), reference(), name));
+      const { unit } = part.at_clause as NamedState;
+      const { wanted, edit } = cutState(sql, tokens(), first(), unit);
+      found.states.push({ table, as: view, unit, wanted });
+      found.edits.push(edit);
+    } else found.names.push(name);
   }
-  if (parts.some(({ column_names: names }) => Array.isArray(names) && names.length > 2)) {
-    const read = [...found.names.map(catalogueName), ...found.states.map(({ table }) => table), target ?? ''];
-    found.edits.push(...shortenColumns(tokens(), new Set(read), found.edits));
-  }
+  const hasSchemas = parts.some(({ type, schema_name: schema, column_names: names }) =>
+    type === 'BASE_TABLE' ? schema !== '' : Array.isArray(names) && names.length > 2,
+  );
+  if (hasSchemas || found.states.length > 0)
+    found.edits.push(
+      ...renameTables(
+        tokens(),
+        references.map((reference) => reference()),
+        aliases,
+        refuseIn(sql),
+      ),
+    );
   return { ...found, names: [...new Set(found.names)], files: found.files.filter(isFirst) };
 }
 

@@ -2,7 +2,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';
-import { closing, rename, type TableReference } from '../core/rename-tables.ts';
+import { closing } from '../core/rename-tables.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import type { StateChoice } from '../store/stored-table.ts';
@@ -16,18 +16,13 @@ export interface NamedState {
   wanted: string;
 }
 
-/** Gives a state its own name in the query. */
-export function nameState(
-  { sql, tokens }: { sql: string; tokens: readonly Token[] },
-  table: TableReference,
-  { as, unit }: Pick<NamedState, 'as' | 'unit'>,
-): { wanted: string; edits: Edit[] } {
+/** Takes `at (version => 3)` out of a query. @param table the place of the table's first token */
+export function cutState(sql: string, tokens: readonly Token[], table: number, unit: NamedState['unit']): { wanted: string; edit: Edit } {
   const at = tokens.findIndex(
-    (token, i) => i > table.first && is(token, 'at') && is(tokens[i + 1], '(') && is(tokens[i + 2], unit.toLowerCase()),
+    (token, i) => i > table && is(token, 'at') && is(tokens[i + 1], '(') && is(tokens[i + 2], unit.toLowerCase()),
   );
   const [arrow, close] = [tokens[at + 4]!, tokens[closing(tokens, at + 1)]!];
-  const edits = [rename(tokens, table, as), { start: tokens[at]!.start, end: close.end, text: '' }];
-  return { wanted: sql.slice(arrow.end, close.start), edits };
+  return { wanted: sql.slice(arrow.end, close.start), edit: { start: tokens[at]!.start, end: close.end, text: '' } };
 }
 
 /** Errors: InvalidSql. */

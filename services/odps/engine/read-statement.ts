@@ -6,7 +6,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Node, nodesIn, quoted } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import { EditedSql } from '../core/edited-sql.ts';
-import { shortenStars } from '../core/rename-tables.ts';
+import { withoutStars } from '../core/rename-tables.ts';
 import { sqlTokens } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import { type Mistake, mistakeIn, placeOf } from './errors.ts';
@@ -27,15 +27,16 @@ const TABLE_FUNCTIONS = new Set(['duckdb_functions', 'duckdb_types', 'generate_s
 /** It plans another statement, and looks into files for that. */
 const REFUSED_FUNCTIONS = new Set(['json_serialize_plan']);
 
-export async function readStatement(connection: DuckDBConnection, asked: string, options: NamingOptions = {}): Promise<Statement> {
-  const sql = /\.\s*\*/.test(asked) ? new EditedSql(asked, 0, asked.length, shortenStars(sqlTokens(asked))).sql : asked;
-  const node = await parse(connection, sql);
+export async function readStatement(connection: DuckDBConnection, sql: string, options: NamingOptions = {}): Promise<Statement> {
+  const parsed = /\.\s*\*/.test(sql) ? withoutStars(sql, sqlTokens(sql)) : sql;
+  const node = await parse(connection, parsed);
   const parts = nodesIn(node);
   for (const part of parts) if (!isReader(part)) checkFunction(part, sql);
   const { edits, ...named } = nameTables(sql, parts, options);
   const edited = new EditedSql(sql, 0, sql.length, edits);
   // Only the parser can tell that no function is left which reads files.
-  if (parts.some(isReader)) for (const part of nodesIn(await parse(connection, edited.sql))) checkFunction(part, edited.sql);
+  if (parts.some(isReader) || parsed !== sql)
+    for (const part of nodesIn(await parse(connection, edited.sql))) checkFunction(part, edited.sql);
   const calls = parts.flatMap((part) => (part.class === 'FUNCTION' && !part.is_operator ? [String(part.function_name).toLowerCase()] : []));
   const { type, show_type: show } = (node.from_table ?? {}) as Node;
   const isShown = type === 'SHOW_REF';

@@ -72,7 +72,7 @@ export class Session implements SqlSession {
       run: (values, signal) =>
         this.#during(signal, async (signal) => {
           const query = await run(values, signal);
-          const answer = await resultOf(query, columns, signal);
+          const answer = await resultOf(query, explanation ? columns : query.columns, signal);
           return { ...answer, ...(explanation ? { command: 'EXPLAIN' } : {}), rows: this.#closingAfter(query, answer.rows, signal) };
         }),
       close,

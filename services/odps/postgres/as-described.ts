@@ -16,9 +16,9 @@ export async function asDescribed(answer: Answer, described: readonly OutputColu
   const isSame = ({ type }: OutputColumn, i: number): boolean => type === described[i]!.type;
   // Where a parameter has no type, its column is described as text.
   const fits = (column: OutputColumn, i: number): boolean => isSame(column, i) || described[i]!.type === TEXT;
-  const isMoved = ({ name }: OutputColumn, i: number): boolean =>
-    name !== described[i]!.name && described.some((other) => other.name === name);
-  if (columns.length === described.length && columns.every(fits) && !columns.some(isMoved))
+  // A column that is named after a parameter can be named after what stands for it.
+  const isRenamed = ({ name }: OutputColumn, i: number): boolean => name !== described[i]!.name && !name.includes('$');
+  if (columns.length === described.length && columns.every(fits) && !columns.some(isRenamed))
     return { ...answer, columns: columns.map((column, i) => (isSame(column, i) ? column : asText(column))) };
   await rows.close();
   // By these words and this routine, drivers know that they must prepare the statement again.

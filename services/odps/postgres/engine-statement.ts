@@ -33,7 +33,7 @@ export interface StatementText {
  */
 export async function prepareInEngine(session: Pick<SqlSession, 'prepare'>, text: StatementText): Promise<EngineStatement> {
   const first = await prepareEdited(session, text, text.edits);
-  const types = first.prepared.parameters.map((_, i) => typeByOid(text.types[i] ?? 0) ?? castType(text.tokens, i + 1));
+  const types = first.prepared.parameters.map((_, i) => givenType(text, i, first.prepared.parameters[i]!));
   if (first.prepared.parameters.length === 0) return toStatement(first, text, []);
   const expected = first.prepared.parameters;
   // Where one parameter has no type, the engine knows none of the casts around the others either.
@@ -54,6 +54,12 @@ export async function prepareInEngine(session: Pick<SqlSession, 'prepare'>, text
     }
   }
   throw firstError;
+}
+
+function givenType({ types, tokens }: StatementText, i: number, expected: DuckDBType): PostgresType | undefined {
+  const type = typeByOid(types[i] ?? 0) ?? castType(tokens, i + 1);
+  // A column of text gets a numeric with the digits that it was sent with.
+  return type?.name === 'numeric' && String(expected) === 'VARCHAR' && tokens[0]!.value === 'insert' ? { ...type, category: 'S' } : type;
 }
 
 const isPlanned = (parameters: readonly (Parameter | undefined)[]): parameters is Parameter[] =>

@@ -77,7 +77,7 @@ export class SessionSettings {
 
   /** What a client asks for with its first message. Values that are not supported stay as they are, and the client is told so with `report`. */
   start(given: ReadonlyMap<string, string>): void {
-    for (const [name, value] of given) {
+    for (const [name, value] of [...optionsIn(given.get('options') ?? ''), ...given]) {
       const key = name.toLowerCase();
       const setting = byName.get(key);
       // Nobody is told this one, and queries would read other tables than the client means.
@@ -140,6 +140,13 @@ export class SessionSettings {
     return Number(count) * UNIT_MS[unit]!;
   }
 }
+
+/** Reads `-c name=value --name=value`, as libpq sends PGOPTIONS. */
+const optionsIn = (options: string): [name: string, value: string][] =>
+  [...options.matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)/g)].map(([, name, value]) => [
+    name!.replaceAll('-', '_'),
+    value!.replace(/\\(.)/g, '$1'),
+  ]);
 
 const unknownSetting = (name: string): PostgresError =>
   new PostgresError('undefinedObject', `unrecognized configuration parameter "${name}"`);

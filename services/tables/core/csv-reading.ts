@@ -61,7 +61,10 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
   const converted = columns.filter(({ written }) => written);
   // There is nothing to say about types that the user has chosen.
   for (const name of [...converted.map(({ name }) => name), ...Object.keys(options.types ?? {})]) table.forget(name);
-  const mixed = columns.filter(({ type, isMixed }) => type === 'VARCHAR' && isMixed).map(({ name }) => name);
+  const mixed = table
+    .list()
+    .filter(({ type, isMixed }) => type === 'VARCHAR' && isMixed)
+    .map(({ name }) => name);
   const spelled = table.spelledOtherwise(/^(DOUBLE|DECIMAL)/);
   const times = table.spelledOtherwise(/^TIMESTAMP/);
   const second = looks.find(({ secondHeader }) => secondHeader !== undefined);

@@ -23,10 +23,12 @@ export function inGivenSpelling(column: TableColumn, options: TableOptions): Tab
   if (options.decimal === undefined && thousands === undefined) return column;
   const written = { decimal: options.decimal ?? (thousands === '.' ? ',' : '.'), thousands: thousands ?? '' };
   // 1.234 looks like an ordinary number.
-  const hasPoints = thousands === '.' && FRACTIONS.test(column.also ?? column.type);
+  const hasPoints = written.decimal === ',' && FRACTIONS.test(column.also ?? column.type);
+  if (hasPoints && thousands !== '.' && given === undefined && column.type !== 'VARCHAR')
+    return { name, type: 'VARCHAR', because: 'its points, which are neither the decimal separator nor that of thousands' };
   // Digits alone are text only if they are a code.
   const isSpelled = /\d\D\d/.test(example) && new RegExp(`^${numberPattern(written, 'DOUBLE')}$`).test(example);
-  const type = given ?? (hasPoints || isSpelled ? 'DOUBLE' : '');
+  const type = given ?? ((hasPoints && thousands === '.') || isSpelled ? 'DOUBLE' : '');
   return FRACTIONS.test(type) || WHOLE.test(type) ? { name, type, written } : column;
 }
 

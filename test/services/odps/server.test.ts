@@ -75,7 +75,7 @@ test('the role answers with columns and rows', async () => {
 });
 
 test('callers read only what their key may read, and files that they lend until the loan ends', async () => {
-  const refusal = (_: string, resource: string) => (resource.startsWith('pangu://test/open') ? undefined : 'no right');
+  const refusal = (_: string, resource: string) => (/^(pangu:..test.open|odps:..test.tables.lent)/.test(resource) ? undefined : 'no right');
   const ann = { name: 'user/ann', key: 'k', token: 't', refusal, ended: () => undefined };
   const odps = await startRole('guarded', { admit: () => ann, refused: () => {}, allowed: () => {} });
   expect((await ask(odps, "select count(*) from 'pangu://test/open/*.csv'")).rows).toEqual([['2']]);
@@ -89,6 +89,7 @@ test('callers read only what their key may read, and files that they lend until 
   const { directory } = (await loan[Symbol.asyncIterator]().next()).value!.body;
   expect((await ask(odps, `select sum(x)::int from '${directory}/*.csv'`)).rows).toEqual([[6]]);
   await expect(ask(odps, "from 'pangu://test/.odps/lent/*/a.csv'")).rejects.toMatchObject({ code: 'PermissionDenied' });
+  await expect(ask(odps, `create view lent as from '${directory}/a.csv'`)).rejects.toThrow("a view can't read a file of your machine");
   loan.cancel();
   await eventually(async () => expect(await cluster.pangu.glob('/.odps/lent/**')).toEqual([]));
 });

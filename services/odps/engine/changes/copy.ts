@@ -79,9 +79,13 @@ export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'
       details: { hint: `Say which column gets what: copy ${table} (…) from …` },
     });
   const insert = { table, overwrites: false, isByName: !columns && isNamed, ...(columns && { columns }) };
-  // Text goes into columns of text as it is written, even if it looks like numbers.
-  const texts = givenColumns(stored, insert, names).flatMap(({ type }, i) => (type === 'VARCHAR' ? [[names[i]!, 'text']] : []));
-  const types = { ...Object.fromEntries(texts), ...reading.options?.types };
+  const exact = givenColumns(stored, insert, names).flatMap(({ type }, i) => {
+    // Text goes into columns of text as it is written, even if it looks like numbers.
+    if (type === 'VARCHAR') return [[names[i]!, 'text']];
+    const { written, type: found } = file!.columns[i]!;
+    return written && found === 'DOUBLE' && type !== 'DOUBLE' ? [[names[i]!, 'decimal(38,18)']] : [];
+  });
+  const types = { ...Object.fromEntries(exact), ...reading.options?.types };
   const runs = await read(file!.source.format === 'csv' ? { ...reading.options, types } : reading.options);
   const prepared = await insertRows(context, insert, runs);
   return { ...prepared, run: async (values, signal) => ({ ...(await prepared.run(values, signal)), command: 'COPY' }) };

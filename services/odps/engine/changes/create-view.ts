@@ -1,6 +1,7 @@
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
+import { lentDirectory } from '../../core/lent-path.ts';
 import { checkTable } from '../check-rights.ts';
 import type { ChangeContext, PreparedChange } from './context.ts';
 
@@ -10,6 +11,8 @@ export async function prepareView(context: ChangeContext, change: ChangeOf<'crea
   const { table: name, replaces, isLenient } = change;
   checkTable(user, 'write', name, services.cluster);
   const query = new ComposedSql(context.sql).add(change.query);
+  if (query.sql.includes(lentDirectory(services.cluster, '')))
+    throw new SqlError('InvalidSql', "a view can't read a file of your machine; make a table of it with: create table … as from 'FILE'");
   const { first, close } = await context.prepareQuery(query);
   close();
   if (first.parameters.length > 0) throw new SqlError('InvalidSql', 'a view has no parameters');

@@ -81,11 +81,33 @@ test.each([
   ['n\n1,5\n1.23\n', "delim = ';', thousands = '.'", 'column n: 1.23 is no DOUBLE'],
   ['n\n1,5\n', "delim = ';', decimal_separator = ',', types = {'n': 'integer'}", 'column n: 1,5 is no integer'],
   ['n\n01/02/2024\n02/13/2024\n', "dateformat = '%d/%m/%Y'", 'column n: 02/13/2024 is no date in the format %d/%m/%Y'],
+  ['n\n7.5\n', "types = {'n': 'integer'}", 'column n: 7.5 is no integer'],
+  ['n\n9,007,199,254,740,993\n', "delim = ';', thousands = ','", 'with at most 15 digits'],
   ['n\n1\n', 'skip = 1', 'there is no option skip'],
   ['n\n1\n', "delim = 'ab'", 'the option delimiter must be one character'],
   ['n\n1\n', "types = {'n': 'int) from secret --'}", 'the option types must be a type'],
 ])('%j with %s is refused', async (content, options, message) => {
   await expect(ask(`select n from read_csv(${await saved(content)}, ${options})`)).rejects.toThrow(message);
+});
+
+test('points are no decimals where the decimal separator is a comma', async () => {
+  expect((await ask(`from read_csv(${await saved('a;b\n1,5;1.000\n')}, decimal_separator = ',')`)).rows).toEqual(['1.5|1.000']);
+  await expect(ask(`select sum(b) from read_csv(${await saved('a;b\n1,5;1.000\n')}, decimal_separator = ',')`)).rejects.toThrow(
+    'sum(VARCHAR)',
+  );
+});
+
+test('a file that is wrongly said to be UTF-8 loses no letters', async () => {
+  expect((await ask(`from read_csv(${await saved(western)}, encoding = 'utf-8')`)).rows).toEqual(['Köln|5 €']);
+});
+
+test('copy keeps long numbers with separators exact', async () => {
+  await ask('create table exact (n bigint)');
+  await ask(`copy exact from ${await saved('n\n9,007,199,254,740,993\n')} (delim ';', thousands ',')`);
+  expect((await ask('from exact')).rows).toEqual(['9007199254740993']);
+  await ask('create table amounts (id int, amount decimal(20, 2))');
+  await ask(`copy amounts from ${await saved('id;amount\n1;12345678901234567,89\n2;99999999999999,99\n')} (decimal_separator ',')`);
+  expect((await ask('select amount::text from amounts order by id')).rows).toEqual(['12345678901234567.89', '99999999999999.99']);
 });
 
 test('one query can read a file in two ways', async () => {

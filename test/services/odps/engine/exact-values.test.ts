@@ -37,6 +37,10 @@ test('an inserted value does not depend on the values of other rows', async () =
     'null|1.000|007|null',
   ]);
   await expect(odps.ask('insert into mixed (id) values (1), (7.5)')).rejects.toThrow('7.5 does not fit into the column id');
+  await expect(odps.ask('insert into mixed (large) (values (9007199254740993), (1e3))')).rejects.toThrow('9007199254740993 does not fit');
+  await odps.ask('create table others (span interval, list bigint[])');
+  await odps.ask("insert into others values ('1 month 2 days', '[1, 2]')");
+  expect(await textsOf('from others')).toEqual(['1 month 2 days|[1, 2]']);
 });
 
 test('long ids stay whole beside Parquet files with doubles', async () => {

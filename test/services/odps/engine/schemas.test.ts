@@ -25,6 +25,11 @@ test.each([
   ['select sales.orders.id from sales.orders at (version => 1)', [2]],
   ['select 1 where (select id from sales.orders) between 1 and 2', [1]],
   ['with orders as (select 9 as id) select id from public.orders', [1]],
+  ['select sales.orders.id from orders, sales.orders where public.orders.id = 1', [2]],
+  ['select (select sales.orders.id from orders) from sales.orders', [2]],
+  ['select (select sales.orders.id from (select 7 as id) orders) from sales.orders', [2]],
+  ['select orders.id from orders union all select orders.id from sales.orders', [1, 2]],
+  ['select id from (select sales.orders.* from orders, sales.orders)', [2]],
 ])('%s finds its table', async (sql, ids) => {
   expect((await rowsOf(sql)).flat()).toEqual(ids);
 });
@@ -47,6 +52,16 @@ test('changes reach the table of their schema only', async () => {
   expect((await rowsOf('describe sales.u'))[0]!.at(-1)).toBe('a number');
   expect((await rowsOf('show create table sales.u'))[0]![1]).toMatch(/^create table "sales"."u"/);
   expect((await rowsOf('describe sales.both')).map(([name]) => name)).toEqual(['id', 'kind']);
+});
+
+test('a change finds its own table beside one of the same name', async () => {
+  await odps.ask('create table sales.twin as select range as id from range(3)');
+  await odps.ask('create table twin as select 1 as id');
+  await odps.ask('delete from sales.twin where exists (select 1 from public.twin where public.twin.id = sales.twin.id)');
+  await odps.ask('update twin set id = (select max(sales.twin.id) + public.twin.id from sales.twin)');
+  expect([await rowsOf('from sales.twin'), await rowsOf('from twin')]).toEqual([[[0n], [2n]], [[3]]]);
+  const unclear = odps.ask('delete from sales.twin where exists (from twin where twin.id = sales.twin.id)');
+  await expect(unclear).rejects.toThrow('give each of them an alias');
 });
 
 test('a table needs its schema, and a schema with tables stays', async () => {

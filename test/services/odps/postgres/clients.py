@@ -128,6 +128,8 @@ def changed_table():
         before = dict(await connection.fetchrow("from changing"))
         await connection.execute("drop table changing; create table changing as select 'abcdefgh' as b, 1.5::float as a")
         after = dict(await connection.fetchrow("from changing"))
+        await connection.execute("alter table changing rename a to c")
+        after.update(await connection.fetchrow("from changing"))
         span = await connection.fetchval("select $1::interval", datetime.timedelta(hours=-1))
         await connection.execute("drop table changing")
         await connection.close()

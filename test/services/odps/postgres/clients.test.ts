@@ -54,7 +54,7 @@ describe('files and tables', () => {
   test('are not read from the default schema by a client that asks for another one', async () => {
     await expect(sql`set search_path = eu, public`).rejects.toMatchObject({ hint: expect.stringContaining('with their schema') });
     await sql`set search_path = public, eu`;
-    const other = postgres(url, { max: 1, connection: { search_path: 'eu' } });
+    const other = postgres(url, { max: 1, connection: { options: '-c search_path=eu' } });
     await expect(other`from games limit 1`).rejects.toMatchObject({ code: '0A000' });
     await other.end();
   });
@@ -62,6 +62,10 @@ describe('files and tables', () => {
   test('get no numeric parameter that would be rounded', async () => {
     const numeric = (text: string) => sql.typed(text, 1700);
     await expect(sql`select ${numeric('0.1234567890123456789')} as n`).rejects.toMatchObject({ code: '22003' });
+    await sql`create table noted (s text)`;
+    await sql`insert into noted values (${numeric('1.50')})`;
+    expect([...(await sql`from noted`)]).toEqual([{ s: '1.50' }]);
+    await sql`drop table noted`;
   });
 
   test('explain is answered with lines of text', async () => {
@@ -157,7 +161,7 @@ describe('Python', () => {
     with_asyncpg: [game, [1, 2], 5000, ['timeout', 1]],
     cancel: ['57014', 1],
     schemas: [['eu', 'information_schema', 'public'], ['games'], ['games'], [1, 2]],
-    changed_table: [{ a: 77, b: '0.1234567890123456789012345' }, { b: 'abcdefgh', a: 1.5 }, -3600],
+    changed_table: [{ a: 77, b: '0.1234567890123456789012345' }, { b: 'abcdefgh', a: 1.5, c: 1.5 }, -3600],
   };
 
   test.for(Object.entries(all))('%s', ([name, expected], { skip }) => {

@@ -47,7 +47,8 @@ afterAll(async () => {
 /** Both protocols must give the same. With parameters, there is only the extended one. */
 async function ask({ sql: text, values }: Recorded): Promise<string[]> {
   const typed = values.map((value) => sql.typed(value as never, typeOf(value)) as never);
-  const isSorted = /order by/i.test(text);
+  // Many rows have the same depth.
+  const isSorted = /order by(?!\s+depth)/i.test(text);
   const extended = linesOf(await sql.unsafe(text, typed, { prepare: true }).values(), isSorted);
   if (values.length === 0) expect(linesOf(await sql.unsafe(text).values(), isSorted)).toEqual(extended);
   return extended;
