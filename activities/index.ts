@@ -32,11 +32,13 @@ import { createRemoveNode } from './dayu/remove-node.ts';
 import type { DayuServices } from './dayu/services.ts';
 import { createSetDraining } from './dayu/set-draining.ts';
 import { createSplitRequests } from './dayu/split-requests.ts';
+import { createCheckAfter } from './fuxi/check-after.ts';
 import { createCleanupJob } from './fuxi/cleanup-job.ts';
 import { createExchange } from './fuxi/exchange.ts';
 import { createPlanJob } from './fuxi/plan-job.ts';
 import { createPublishJob } from './fuxi/publish-job.ts';
 import { createReadFacts } from './fuxi/read-facts.ts';
+import { createRecordJob } from './fuxi/record-job.ts';
 import type { createRunBatch } from './fuxi/run-batch.ts';
 import type { FuxiServices } from './fuxi/services.ts';
 import { createPlanQuery } from './odps/plan-query.ts';
@@ -59,6 +61,8 @@ export function createActivities(
     exchange: createExchange(services),
     publishJob: createPublishJob(services),
     cleanupJob: createCleanupJob(services),
+    checkAfter: createCheckAfter(services),
+    recordJob: createRecordJob(services),
     checkExpand: createCheckExpand(services),
     applicationsOn: createApplicationsOn(services),
     addNode: createAddNode(services),

@@ -11,6 +11,18 @@ const MASTER = FUXI_MASTER_METRICS;
 const JOBS = workflowList('jobs in the Web UI', 'fuxiJob');
 const FAILED_JOBS = workflowList('failed jobs in the Web UI', 'fuxiJob', 'Failed');
 
+const usageGraph = (
+  what: string,
+  unit: 's' | 'bytes',
+  metric: (typeof SHENNONG_METRICS)['usedCpu' | 'usedMemory' | 'usedRead' | 'usedStored'],
+) =>
+  graph({
+    title: `${what} by user and group`,
+    description: 'Of the jobs that ended in the 24 hours before. `feitian usage` has the figures of each day.',
+    unit,
+    queries: [{ expression: max(series(metric), 'user', 'group'), legend: '{{user}} in {{group}}' }],
+  });
+
 /** Jobs: outcomes, waiting requests, and the nodes where they run. */
 export function fuxiDashboard(settings: Settings): Dashboard {
   return board('fuxi', 'Fuxi jobs', 'Jobs: outcomes, waiting requests, and the nodes where they run.', settings, {
@@ -133,6 +145,10 @@ export function fuxiDashboard(settings: Settings): Dashboard {
           { expression: max(series(MASTER.containersWaiting)), legend: 'containers' },
         ],
       }),
+      usageGraph('Processor time', 's', SHENNONG_METRICS.usedCpu),
+      usageGraph('Memory times seconds', 'bytes', SHENNONG_METRICS.usedMemory),
+      usageGraph('Bytes read', 'bytes', SHENNONG_METRICS.usedRead),
+      usageGraph('Bytes stored', 'bytes', SHENNONG_METRICS.usedStored),
       graph({
         title: 'Share by quota group',
         description: 'Part of the cluster that the jobs of each group use, of the resource of which they use most.',

@@ -16,6 +16,7 @@ import { ossFilesService } from '../services/oss/files-contract.ts';
 import { ossWorkService } from '../services/oss/work-contract.ts';
 import { createPangu } from '../services/pangu/client.ts';
 import { MASTER_SERVICE, masterService } from '../services/pangu/master-contract.ts';
+import { SHENNONG_SERVICE, shennongService } from '../services/shennong/contract.ts';
 import { startReportingBackups } from './backup/report-backups.ts';
 import { createBackupSources } from './backup/sources.ts';
 import { createNodeProvider } from './node-provider.ts';
@@ -81,6 +82,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       ossFiles: member.kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`),
       ossWork,
       odps: member.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),
+      shennong: member.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`),
       backupSources,
       kuafu: member.kuafu,
       ...nodeServices,

@@ -11,8 +11,10 @@ import * as dayu from '../services/dayu/contract.ts';
 import * as dayuNodesDocuments from '../services/dayu/core/nodes-documents.ts';
 import * as dayuRollout from '../services/dayu/core/rollout.ts';
 import * as dayuNodes from '../services/dayu/nodes-contract.ts';
+import * as fuxiBackfill from '../services/fuxi/backfill-contract.ts';
 import * as fuxi from '../services/fuxi/contract.ts';
 import * as fuxiDocument from '../services/fuxi/core/document.ts';
+import * as fuxiRunFields from '../services/fuxi/core/run-fields.ts';
 import * as fuxiSortOptions from '../services/fuxi/core/sort-options.ts';
 import * as fuxiGroups from '../services/fuxi/groups-contract.ts';
 import * as ossWork from '../services/oss/work-contract.ts';
@@ -27,8 +29,10 @@ for (const module of [
   dayuNodesDocuments,
   dayuRollout,
   fuxi,
+  fuxiBackfill,
   fuxiDocument,
   fuxiGroups,
+  fuxiRunFields,
   fuxiSortOptions,
   ossWork,
   panguWork,

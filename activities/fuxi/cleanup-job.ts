@@ -1,22 +1,37 @@
 import { jobDirectory } from '../../services/fuxi/contract.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
 import { PanguError } from '../../services/pangu/contract.ts';
+import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import { keepFinished } from './finished-tasks.ts';
 import type { FuxiServices } from './services.ts';
 
-/** Deletes the private files of a job run. If it has failed, its finished tasks are kept for a retry. Idempotent. `copies`: destinations outside Pangu. */
-export function createCleanupJob({ pangu, sharedFiles }: Pick<FuxiServices, 'pangu' | 'sharedFiles'>) {
+/** A job must end also while Shennong is down. */
+const RECORD_MS_MAX = 1_000;
+
+/**
+ * Deletes the private files of a job run, and gives its record to Shennong. If it has failed, its finished tasks are kept for a retry. Idempotent. `copies`: destinations
+ * outside Pangu.
+ */
+export function createCleanupJob({ pangu, sharedFiles, shennong }: Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'shennong'>) {
   return async function cleanupJob({
     runId,
     copies = [],
     failed,
     finished,
+    record,
   }: {
     runId: string;
     copies?: string[];
     failed?: true;
     finished?: FinishedTasks;
-  }): Promise<void> {
+    record?: JobRecord;
+  }): Promise<{ isUnrecorded: true } | undefined> {
+    const recording =
+      record &&
+      shennong.recordJob(record, { timeoutMs: RECORD_MS_MAX }).then(
+        () => undefined,
+        () => ({ isUnrecorded: true as const }),
+      );
     // What is left in a directory that can't be reached does no harm, and the job must end.
     for (const directory of copies) await sharedFiles.endCopies(directory, runId).catch(() => {});
     if (failed) {
@@ -26,5 +41,6 @@ export function createCleanupJob({ pangu, sharedFiles }: Pick<FuxiServices, 'pan
       });
     }
     await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
+    return recording;
   };
 }

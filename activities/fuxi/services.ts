@@ -5,6 +5,7 @@ import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ossFilesService } from '../../services/oss/files-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
+import type { shennongService } from '../../services/shennong/contract.ts';
 import type { Submitters } from './check-submitter.ts';
 
 /** Dependencies of Fuxi's activities on the task queue `feitian`. */
@@ -16,6 +17,7 @@ export interface FuxiServices {
   nuwa: Pick<NuwaClient, 'create' | 'transact'>;
   sql: SqlPlanner;
   cutTask: CutTask;
+  shennong: Pick<ServiceClient<typeof shennongService>, 'recordJob' | 'succeededJob'>;
   fuxiMaster: ServiceClient<typeof fuxiMasterService>;
   /** Set if the cluster requires signed jobs. */
   submitters?: Submitters;

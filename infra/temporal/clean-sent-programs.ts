@@ -1,7 +1,9 @@
 /**
  * `feitian job submit` sends programs into Pangu, and many jobs may use the same archive. An archive is removed when no job was submitted with it for 60 days
  * and every job that still runs began after that. Temporal keeps a job that has ended for less time, so a job that can be reset still finds its programs.
+ * Archives that a schedule names are kept.
  */
+import { basename } from 'node:path/posix';
 import type { Client } from '@temporalio/client';
 import { systemClock } from '../../services/base/clock.ts';
 import type { Logger } from '../../services/base/log.ts';
@@ -26,14 +28,25 @@ export async function cleanSentPrograms({
   before,
 }: {
   pangu: PanguClient;
-  client: Pick<Client, 'workflow'>;
+  client: Pick<Client, 'workflow' | 'schedule'>;
   log: Logger;
   before: Date;
 }): Promise<void> {
   const old = await oldEntries(pangu, SENT_PROGRAMS_DIRECTORY, before.getTime());
   if (old.length === 0) return;
-  const { count } = await client.workflow.count(`WorkflowType = 'fuxiJob' AND ${OPEN} AND StartTime < '${before.toISOString()}'`);
+  const { count } = await client.workflow.count(
+    `WorkflowType IN ('fuxiJob', 'fuxiBackfill') AND ${OPEN} AND StartTime < '${before.toISOString()}'`,
+  );
   if (count > 0) return;
-  for (const path of old) await pangu.rm(path, { force: true, skipTrash: true });
-  log.info({ archives: old.length }, 'job.programs-removed');
+  const scheduled = await scheduledInputs(client);
+  const unused = old.filter((path) => !scheduled.includes(basename(path)));
+  for (const path of unused) await pangu.rm(path, { force: true, skipTrash: true });
+  if (unused.length > 0) log.info({ archives: unused.length }, 'job.programs-removed');
+}
+
+/** The inputs of all schedules as one text, also of those that other clients have made. */
+async function scheduledInputs({ schedule }: Pick<Client, 'schedule'>): Promise<string> {
+  const inputs: unknown[] = [];
+  for await (const { scheduleId } of schedule.list()) inputs.push((await schedule.getHandle(scheduleId).describe()).action.args);
+  return JSON.stringify(inputs);
 }

@@ -11,9 +11,17 @@ const WAIT_MS = 30_000;
 
 const CLOUD = /\.(tmprl\.cloud|temporal\.io)(:\d+)?$/;
 
+/** gRPC would take a web proxy from the environment, but workers never do. Only Temporal's own cloud is outside for everybody. */
+const channelArgsOf = ({ address }: TemporalConfig): Record<string, number> => (CLOUD.test(address) ? {} : { 'grpc.enable_http_proxy': 0 });
+
+/** It does not wait for the server, and tries each call once. */
+export async function lazyClient(config: TemporalConfig): Promise<Client> {
+  const connection = Connection.lazy({ ...(await connectionOptions(config)), channelArgs: channelArgsOf(config), interceptors: [] });
+  return new Client({ connection, namespace: config.namespace });
+}
+
 export async function connectClient(config: TemporalConfig): Promise<Client> {
-  // gRPC would take a web proxy from the environment, but workers never do. Only Temporal's own cloud is outside for everybody.
-  const channelArgs = CLOUD.test(config.address) ? {} : { 'grpc.enable_http_proxy': 0 };
+  const channelArgs = channelArgsOf(config);
   const connection = await untilItAnswers(config, async () =>
     Connection.connect({ ...(await connectionOptions(config)), channelArgs, connectTimeout: '5 seconds' }),
   );

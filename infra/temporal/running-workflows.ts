@@ -6,7 +6,7 @@ export const OPEN = 'CloseTime IS NULL';
 export const hasEnded = (status: string | undefined): boolean => status !== 'RUNNING' && status !== 'PAUSED';
 
 /** Current status of a run, such as RUNNING. Undefined if the server no longer knows it, because histories are deleted after some days. */
-export async function runStatus(client: Client, workflowId: string, runId: string): Promise<string | undefined> {
+export async function runStatus(client: Client, workflowId: string, runId?: string): Promise<string | undefined> {
   try {
     return (await client.workflow.getHandle(workflowId, runId).describe()).status.name;
   } catch (error) {

@@ -37,7 +37,7 @@ export function clockChanges(timeZone: string, { year, years }: { year: number; 
 }
 
 /** How far the local time is ahead of UTC, in ms. */
-function offsetOf(timeZone: string): (ms: number) => number {
+export function offsetOf(timeZone: string): (ms: number) => number {
   const fields = { year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric' } as const;
   const format = new Intl.DateTimeFormat('en', { timeZone, hourCycle: 'h23', ...fields });
   return (ms) => {

@@ -80,7 +80,7 @@ export function runsOn({ days, months, weekdays, isEitherDay }: Cron, localMs: n
   return isEitherDay ? day || weekday : day && weekday;
 }
 
-function isTimeZone(name: string): boolean {
+export function isTimeZone(name: string): boolean {
   try {
     return new Intl.DateTimeFormat('en', { timeZone: name }) !== undefined;
   } catch {

@@ -243,6 +243,8 @@ export interface BatchRequest {
   image?: string;
   /** The command can't reach any network. */
   network?: false;
+  /** The date and the parameters of the job, for the environment of the program. */
+  variables?: Record<string, string>;
   input: TaskInput;
   sideInputs?: SideInputs;
   output: TaskOutput;
@@ -349,7 +351,7 @@ export interface WorkflowPort {
 
 // ---- progress and results, as clients see them ----
 
-export const JOB_PHASES = ['planning', 'running', 'publishing', 'done', 'failed', 'cancelled'] as const;
+export const JOB_PHASES = ['waiting', 'planning', 'running', 'publishing', 'done', 'failed', 'cancelled'] as const;
 export type JobPhase = (typeof JOB_PHASES)[number];
 
 export interface TaskProgress {
@@ -369,6 +371,8 @@ export interface TaskProgress {
   recordsOut: number;
   /** Total duration of all winning attempts. */
   attemptMs: number;
+  /** Total duration of the other attempts that have ended, if there are any. */
+  lostMs?: number;
   startedAtMs?: number;
   finishedAtMs?: number;
   /** Set while no node of the cluster is large enough for the task: what it needs. */
@@ -377,11 +381,22 @@ export interface TaskProgress {
   paused?: true;
 }
 
+export interface EarlierRun {
+  workflowId: string;
+  runId: string;
+}
+
 /** Answer of the query `progress`. */
 export interface JobProgress {
   name: string;
   /** What people should know: how files were read as tables, and what was guessed. Each begins with the name of its task. */
   notes?: string[];
+  /** The local time for which it runs, if its document has dates. */
+  date?: string;
+  /** What it waits for in the phase `waiting`. */
+  waitsFor?: string[];
+  /** The runs after which it has started. */
+  after?: EarlierRun[];
   phase: JobPhase;
   paused: boolean;
   tasks: Record<string, TaskProgress>;

@@ -15,6 +15,18 @@ export interface JobDocument {
   priority?: number;
   /** Such as `90s`, `30m`, `12h` or `7d`: the job fails if its tasks have not ended by then. @default no limit */
   timeout?: string;
+  /** When it runs, after `feitian job apply`. */
+  schedule?: JobSchedule;
+  /** Of its schedule, its date and `due`, such as `Europe/Berlin`. @default 'UTC' */
+  timezone?: string;
+  /** For `{date}`, such as `2026-01-31` or `2026-01-31T02:15`. @default the time of its schedule, or else of its start */
+  date?: string;
+  /** Values for `{name}` in paths, commands and queries. Null: it must be set. */
+  parameters?: Record<string, string | number | null>;
+  /** It starts when these jobs have succeeded for the same day, and these files are there. @default { timeout: '12h' } */
+  after?: { jobs?: string[]; files?: string[]; timeout?: string };
+  /** Its team is told if it is not done by then: a time of day such as `06:00`, or a time after its start such as `3h`. */
+  due?: string;
   /** Tasks by name. A name is 1 to 64 letters, digits, `_` or `-`. */
   tasks: Record<string, JobTask>;
   /** @default [] */
@@ -25,6 +37,15 @@ export interface JobDocument {
   retryOf?: string;
   /** The submitter's signature, added by `feitian job submit --sign`. */
   submitter?: { token: string; proof: string; expires: number };
+}
+
+export interface JobSchedule {
+  /** As in a crontab, such as `15 2 * * *`. */
+  cron: string;
+  /** What a run does while the one before it has not ended. @default 'wait' */
+  overlap?: 'wait' | 'skip' | 'cancel' | 'allow';
+  /** How late a run may start that was missed. @default '7d' */
+  catchUp?: string;
 }
 
 export interface JobTask {

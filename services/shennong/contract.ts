@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';
+import { JOB_METHODS } from './jobs-contract.ts';
 
 /**
  * The service name under which processes register their metrics endpoint for Prometheus: `/services/metrics/<instance>`, address `http://host:port`,
@@ -54,6 +55,7 @@ export const shennongService = defineService(SHENNONG_SERVICE, {
       response: z.object({ events: z.array(anomalySchema) }),
       access: { operation: 'read', on: wholeOf('shennong') },
     }),
+    ...JOB_METHODS,
   },
 });
 

@@ -28,6 +28,15 @@ export const SHENNONG_METRICS = {
   ),
   targets: gauge('feitian_shennong_targets', 'Number of targets for Prometheus'),
   events: counter('feitian_shennong_events_total', 'Anomaly records that were written, by alert', 'alert', 'status'),
+  usedCpu: gauge(
+    'feitian_usage_cpu_seconds',
+    'Processor time that jobs had reserved, of those that ended in the last 24 hours',
+    'user',
+    'group',
+  ),
+  usedMemory: gauge('feitian_usage_memory_byte_seconds', 'Memory that these jobs had reserved, times its duration', 'user', 'group'),
+  usedRead: gauge('feitian_usage_read_bytes', 'Bytes that these jobs have read', 'user', 'group'),
+  usedStored: gauge('feitian_usage_stored_bytes', 'Bytes of output that these jobs have published', 'user', 'group'),
   workflows: gauge(
     'feitian_temporal_workflows',
     'Workflow executions in Temporal, by type and status: Running, Completed, Failed, Canceled, Terminated, TimedOut',

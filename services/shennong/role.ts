@@ -13,7 +13,7 @@ export type ShennongSettings = SettingsOf<typeof settings>;
 
 export const shennongRole = {
   name: 'shennong',
-  about: 'tells Prometheus what to watch, and keeps records of alerts',
+  about: 'tells Prometheus what to watch, keeps records of alerts and jobs, and tells people of failed jobs',
   needs: { nuwa: true, database: true, temporal: true },
   stops: 'work',
   guards: 'shennong',

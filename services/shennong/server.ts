@@ -18,6 +18,7 @@ import { SHENNONG_METRICS } from './metrics.ts';
 import { events } from './ops/events.ts';
 import type { ShennongSettings } from './role.ts';
 import { routes } from './routes.ts';
+import { serveJobs } from './serve-jobs.ts';
 import { createAnomalyStore } from './store.ts';
 
 export interface ShennongPorts {
@@ -35,7 +36,8 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
   const fixed = parseFixedTargets(ports.scrape ?? '');
   if (typeof fixed === 'string') throw new Error(`FEITIAN_SCRAPE: ${fixed}`);
   return runRole(config, { service: SHENNONG_SERVICE, log }, async ({ nuwa, openDatabase, closing }) => {
-    const store = createAnomalyStore(await openDatabase({ connectionsMax: 4 }));
+    const db = await openDatabase({ connectionsMax: 4 });
+    const store = createAnomalyStore(db);
     const ending = new AbortController();
     const following = { log, signal: ending.signal };
     const [processes, nodes, tubos] = await Promise.all(
@@ -45,13 +47,14 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     );
     const timing = { clock: systemClock, ...following };
     const counted = countWorkflows({ workflows: ports.workflows, ...timing, ...(ports.countMs ? { intervalMs: ports.countMs } : {}) });
-    const loops = Promise.all([counted.ended, forgetOld({ store, ...timing })]);
+    const metrics = createMetrics(SHENNONG_METRICS);
+    const jobs = serveJobs(db, metrics, timing);
+    const loops = Promise.all([counted.ended, jobs.ended, forgetOld({ store, ...timing })]);
     closing(async () => {
       ending.abort();
       await loops;
     });
 
-    const metrics = createMetrics(SHENNONG_METRICS);
     const targets = () => targetGroups(targetsIn(processes!), fixed);
     const context: ShennongContext = { store, targets, events: metrics.events, log };
     closing(tellWhenAsked(metrics.nodeUp, () => nodesUp(nodes!, tubos!)));
@@ -63,7 +66,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const http = await serveHttp(config.endpoint?.listen ?? '127.0.0.1:0', routes(context), log, { token, open: ['/healthz'] });
     closing(() => http.close());
     return {
-      implementations: [implement(shennongService, { events: (request) => events(context, request) })],
+      implementations: [implement(shennongService, { events: (request) => events(context, request), ...jobs.handlers })],
       registration: { attributes: { http: `http://${http.address}` } },
       begin: () => ({ http: http.address }),
     };

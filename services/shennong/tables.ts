@@ -1,6 +1,8 @@
 import { sql } from 'drizzle-orm';
-import { check, index, jsonb, pgSchema, primaryKey, text, timestamp } from 'drizzle-orm/pg-core';
+import { bigint, boolean, check, doublePrecision, index, integer, jsonb, pgSchema, primaryKey, text, timestamp } from 'drizzle-orm/pg-core';
 import { ANOMALY_STATES } from './contract.ts';
+import type { JobMessage } from './core/job-message.ts';
+import { JOB_OUTCOMES, type Team } from './jobs-contract.ts';
 
 /**
  * The database tables of Shennong. Invariants:
@@ -35,3 +37,48 @@ export const anomalies = shennong.table(
     check('anomalies_ends_at_check', sql`(${table.endsAt} is not null) = (${table.state} = 'resolved')`),
   ],
 );
+
+/** A row for each run of a job that has ended, and another one if it was late. Rows never change. */
+export const jobs = shennong.table(
+  'jobs',
+  {
+    runId: text('run_id').notNull(),
+    outcome: text('outcome', { enum: JOB_OUTCOMES }).notNull(),
+    workflowId: text('workflow_id').notNull(),
+    name: text('name').notNull(),
+    user: text('user').notNull(),
+    quotaGroup: text('quota_group').notNull(),
+    date: text('date').notNull(),
+    isDated: boolean('is_dated').notNull(),
+    at: time('at').notNull(),
+    reason: text('reason').notNull(),
+    isStep: boolean('is_step').notNull(),
+    cpuSeconds: doublePrecision('cpu_seconds').notNull().default(0),
+    memoryGiBSeconds: doublePrecision('memory_gib_seconds').notNull().default(0),
+    bytesRead: bigint('bytes_read', { mode: 'number' }).notNull().default(0),
+    bytesStored: bigint('bytes_stored', { mode: 'number' }).notNull().default(0),
+  },
+  (table) => [
+    primaryKey({ name: 'jobs_pkey', columns: [table.runId, table.outcome] }),
+    index('jobs_at_index').on(table.at),
+    index('jobs_name_index').on(table.name, table.at),
+  ],
+);
+
+export const teams = shennong.table('teams', {
+  quotaGroup: text('quota_group').primaryKey(),
+  team: jsonb('team').$type<Team>().notNull(),
+});
+
+/** Messages that are still to be sent. They are added in the transaction that adds their record, and removed when they are sent. */
+export const messages = shennong.table('messages', {
+  id: text('id').primaryKey(),
+  /** Of the team, whose mail server counts as it is when the message is sent. */
+  quotaGroup: text('quota_group').notNull(),
+  target: text('target').notNull(),
+  message: jsonb('message').$type<JobMessage>().notNull(),
+  createdAt: time('created_at').notNull().defaultNow(),
+  nextAt: time('next_at').notNull().defaultNow(),
+  tries: integer('tries').notNull().default(0),
+  error: text('error'),
+});

@@ -28,7 +28,7 @@ describe('docs/first-job.md', () => {
     await page.section('Your first job');
   });
 
-  it.each(['Python', 'Shell', 'TypeScript'])('the job in %s counts the words', async (language) => {
+  it.each(['Python', 'CSV in Python', 'Shell', 'TypeScript'])('the job of "%s" gives what the page shows', async (language) => {
     const output = await page.section(language);
     expect(output).toMatch(/phase +done/);
     expect(output).toContain(page.blocks(language, '').at(-1));

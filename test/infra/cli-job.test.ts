@@ -169,7 +169,7 @@ describe('feitian job', () => {
     expect(await job('cancel', 'endless', '--wait')).toMatchObject({ code: 0, stdout: 'endless has ended\n' });
     expect(await job('retry', 'endless')).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/ended \(cancelled\).*job submit FILE\n$/),
+      stderr: expect.stringMatching(/ended \(cancelled\).*job run-again endless\n$/),
     });
     await listed('endless', 'cancelled');
     expect((await job('status', 'endless')).stdout).toMatch(/phase {4}cancelled/);

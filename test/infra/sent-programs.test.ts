@@ -12,11 +12,15 @@ let cluster: PanguCluster;
 beforeAll(async () => void (cluster = await startPanguCluster()));
 afterAll(() => cluster?.stop());
 
-test('programs that were sent are kept while a job as old as they are runs, and removed afterwards', async () => {
+test('programs that were sent are kept while a schedule or a job as old as they are has them, and removed afterwards', async () => {
   const { pangu } = cluster;
   const path = `${SENT_PROGRAMS_DIRECTORY}/digest.tgz`;
-  const clean = async (before: Date, oldJobs: number): Promise<boolean> => {
-    const client = { workflow: { count: async () => ({ count: oldJobs }) } } as unknown as Client;
+  const clean = async (before: Date, oldJobs: number, scheduled = ''): Promise<boolean> => {
+    const schedule = {
+      list: () => [{ scheduleId: 'job-report' }],
+      getHandle: () => ({ describe: async () => ({ action: { args: [{ programs: scheduled }] } }) }),
+    };
+    const client = { workflow: { count: async () => ({ count: oldJobs }) }, schedule } as unknown as Client;
     await cleanSentPrograms({ pangu, client, log: silentLogger, before });
     return pangu.stat(path).then(
       () => true,
@@ -39,5 +43,6 @@ test('programs that were sent are kept while a job as old as they are runs, and 
 
   expect(await clean(earlier, 0)).toBe(true);
   expect(await clean(later, 1)).toBe(true);
+  expect(await clean(later, 0, `pangu://local${path}`)).toBe(true);
   expect(await clean(later, 0)).toBe(false);
 });

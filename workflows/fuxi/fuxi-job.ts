@@ -26,16 +26,19 @@ import { FEITIAN_QUEUE, type JobPhase, type JobResult, type TaskInput } from '..
 import { sharedCopies } from '../../services/fuxi/core/copy-task.ts';
 import { jobDetails } from '../../services/fuxi/core/details.ts';
 import { type Job, type ParsedJob, parseJob, type Task } from '../../services/fuxi/core/document.ts';
-import { JobState, RERUN_SHARD } from '../../services/fuxi/core/job-state.ts';
+import { withDate } from '../../services/fuxi/core/job-dates.ts';
+import { JobState, RERUN_SHARD, type Steered } from '../../services/fuxi/core/job-state.ts';
 import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, SHARDS_AT_ONCE, shardsOf } from '../../services/fuxi/core/shards.ts';
 import { inputOf, outputOf } from '../../services/fuxi/core/task-ends.ts';
 import { withStages } from '../../services/fuxi/core/task-stages.ts';
 import { withTypesOf } from '../../services/fuxi/core/unlike-samples.ts';
+import { usageOf } from '../../services/fuxi/core/usage.ts';
 import { joinWinners, replaceWinners } from '../../services/fuxi/core/winners.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootOf } from '../root-of.ts';
 import { fuxiTask } from './fuxi-task.ts';
+import { plannedStartMs, recordOf, startReport, waitForOthers, watchDue } from './job-times.ts';
 import {
   type Control,
   containersLostSignal,
@@ -79,8 +82,10 @@ const STEP = {
 /** Planning has a time limit, because a plan that crashes its worker must not be retried forever. Nothing is lost if planning fails. */
 const PLANNING = { ...STEP, scheduleToCloseTimeout: '15 minutes' } as const;
 
-export async function fuxiJob(document: unknown): Promise<JobResult> {
+/** @param steered by people, before the job started again by itself */
+export async function fuxiJob(given: unknown, steered?: Steered): Promise<JobResult> {
   beginCountingJob();
+  const document = withDate(given, plannedStartMs());
   const parsed = readDocument(document);
   if (!parsed.ok) {
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'failed' }]);
@@ -88,6 +93,7 @@ export async function fuxiJob(document: unknown): Promise<JobResult> {
     throw invalidDocument('InvalidJob', parsed.problems);
   }
   const run = new JobRun(parsed.job, document);
+  if (steered?.pausedTasks) run.state.steer(steered);
   setHandler(progressQuery, () => run.state.progress(), { description: DESCRIPTIONS.progress });
   setHandler(planQuery, () => run.state.plan ?? null, { description: DESCRIPTIONS.plan });
   setHandler(whyQuery, () => run.state.decisions, { description: DESCRIPTIONS.why });
@@ -157,6 +163,8 @@ class JobRun {
   readonly inJob = new Map<string, TaskMasterRunner>();
   readonly #lost: Omit<ShuffleLostSignal, 'reader'>[] = [];
   readonly #repairing = new Map<string, Promise<void>>();
+  /** Its `timeout` counts from here, and not while it waits for others. */
+  #begunAtMs = workflowInfo().startTime.getTime();
   #repairs = 0;
   #exchanges = 0;
   /** TaskMasters that were part of this workflow and have ended. Each exchange names them all, since an earlier one may have been cancelled. */
@@ -183,7 +191,7 @@ class JobRun {
   }
 
   show(): void {
-    setCurrentDetails(jobDetails(this.state.progress(), this.state.plan));
+    setCurrentDetails(jobDetails(this.state.progress(), this.state.plan, workflowInfo().namespace));
   }
 
   async main(): Promise<JobResult> {
@@ -209,7 +217,7 @@ class JobRun {
     } finally {
       await CancellationScope.nonCancellable(() => this.#cleanUp(failure, corrected !== undefined));
     }
-    return await continueAsNew<typeof fuxiJob>(corrected);
+    return await continueAsNew<typeof fuxiJob>(corrected, this.state.steered());
   }
 
   /** The document with other types for a table, if the samples of its files were misleading. A signature holds only for the document as it was. */
@@ -222,6 +230,13 @@ class JobRun {
 
   async #run(): Promise<JobResult> {
     const { runId } = workflowInfo();
+    if (this.#job.due) await watchDue(this.#job);
+    if (this.#job.after) {
+      this.#enter('waiting');
+      this.state.waited(await waitForOthers(this.#job), Date.now());
+      this.#begunAtMs = Date.now();
+      this.#enter('planning');
+    }
     this.show();
     const planned = await this.#planForThisRun();
     this.#planned = planned;
@@ -298,7 +313,7 @@ class JobRun {
   #deadline(): Promise<never>[] {
     const { timeoutMs } = this.#job;
     if (timeoutMs === undefined) return [];
-    const leftMs = workflowInfo().startTime.getTime() + timeoutMs - Date.now();
+    const leftMs = this.#begunAtMs + timeoutMs - Date.now();
     const late = async (): Promise<never> => {
       await sleep(Math.max(1, leftMs), { summary: "the job's timeout" });
       throw ApplicationFailure.create({
@@ -570,7 +585,8 @@ class JobRun {
 
   /** @param again the job starts again, so it has not failed */
   async #cleanUp(failure: unknown, again: boolean): Promise<void> {
-    if (!again) count('jobs', 1, { outcome: failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed' });
+    const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
+    if (!again) count('jobs', 1, { outcome });
     if (failure !== undefined) {
       this.state.failed(isCancellation(failure) ? undefined : rootOf(failure).message, Date.now());
       if (again) this.show();
@@ -581,10 +597,16 @@ class JobRun {
     const failed = failure !== undefined && !isCancellation(failure) && !again;
     const left = failed ? { failed, ...this.#finished() } : {};
     const copies = sharedCopies(this.#job);
-    const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...left };
+    const progress = this.state.progress();
+    const usage = usageOf(this.#job, progress, Object.keys(this.#planned?.finished?.done ?? {}));
+    const record = recordOf(this.#job, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
+    const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...left, ...(again ? {} : { record }) };
     const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
-    await runStep(this.#shortSteps, STEP, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), { turns: this.#turns });
+    const cleaned = await runStep(this.#shortSteps, STEP, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
+      turns: this.#turns,
+    });
     await Promise.all(this.#givingBack);
+    if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
   }
 
   /** Empty if no task has finished. */

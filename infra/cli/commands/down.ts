@@ -1,15 +1,20 @@
 import { existsSync, readdirSync } from 'node:fs';
 import type { Command } from 'commander';
-import { deleteClusterData, stopCluster } from '../../cluster/launch.ts';
+import { attachCluster, deleteClusterData, stopCluster } from '../../cluster/launch.ts';
 import { clusterDirectory, layoutOf } from '../../cluster/layout.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
-import { print, printJson } from '../ui/action.ts';
+import { asTyped, print, printJson } from '../ui/action.ts';
+import { temporalConfig } from '../ui/temporal.ts';
 import { formatMs } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
 interface Flags extends VerbOptions {
   deleteData?: boolean;
 }
+
+const ASK_MS_MAX = 2_000;
+const JOBS_MAX = 1_000;
+const NAMED_MAX = 10;
 
 export function register(program: Command): void {
   verb(
@@ -26,6 +31,13 @@ export function register(program: Command): void {
 async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
   const startedMs = performance.now();
   const place = clusterDirectory(dir);
+  const jobs = await runningJobs(place);
+  if (jobs.length > 0) {
+    const named = `${jobs.slice(0, NAMED_MAX).join(', ')}${jobs.length > NAMED_MAX ? ', …' : ''}`;
+    process.stderr.write(
+      asTyped(`feitian: these jobs run, and ${deleteData ? 'end here' : 'go on after the next feitian up'}: ${named}\n`),
+    );
+  }
   const stopped = await stopCluster(place);
   if (isWrittenByHand(place))
     throw new Error(
@@ -35,11 +47,25 @@ async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
   const isDatabaseElsewhere = existsSync(layoutOf(place).homeFile) && !readdirSync(place).includes('postgres');
   const others = deleteData ? await deleteClusterData(place) : [];
   const ms = Math.round(performance.now() - startedMs);
-  if (json) printJson({ dir: place, stopped, deleted: deleteData, ms });
+  if (json) printJson({ dir: place, stopped, deleted: deleteData, ms, ...(jobs.length > 0 ? { jobs } : {}) });
   else {
     print(stopped ? `stopped after ${formatMs(ms)}; no process is left and all ports are free` : `no cluster is running in ${place}`);
     if (deleteData) print(describeDeleted(place, others));
     if (deleteData && isDatabaseElsewhere) print('its tables are still in the database of FEITIAN_DATABASE_URL');
+  }
+}
+
+/** None if Temporal does not answer soon, because a broken cluster must stop too. */
+async function runningJobs(dir: string): Promise<string[]> {
+  try {
+    if (isWrittenByHand(dir) || !existsSync(layoutOf(dir).recordFile)) return [];
+    const { info } = await attachCluster(dir);
+    const [{ lazyClient }, { listJobs }] = await Promise.all([import('../../temporal/connect.ts'), import('../ui/job-list.ts')]);
+    const client = await lazyClient(await temporalConfig(dir, info));
+    const listing = client.withDeadline(Date.now() + ASK_MS_MAX, () => listJobs(client, { limit: JOBS_MAX, running: true }));
+    return (await listing.finally(() => client.connection.close())).map(({ id }) => id);
+  } catch {
+    return [];
   }
 }
 

@@ -1,16 +1,12 @@
 import type { Command } from 'commander';
-import {
-  type Anomaly,
-  EVENTS_DEFAULT,
-  EVENTS_MAX,
-  eventsLimit,
-  SHENNONG_SERVICE,
-  shennongService,
-} from '../../../services/shennong/contract.ts';
+import { hasCode } from '../../../services/base/errors.ts';
+import { type Anomaly, EVENTS_DEFAULT, EVENTS_MAX, eventsLimit } from '../../../services/shennong/contract.ts';
+import type { JobTrouble } from '../../../services/shennong/jobs-contract.ts';
 import { UsageError } from '../ui/action.ts';
 import { answer } from '../ui/answer.ts';
 import { inCluster } from '../ui/cluster.ts';
-import { parseNotify, type SmtpOptions, setNotify } from '../ui/notify.ts';
+import { acceptedLines, assertAllSent, parseNotify, type SmtpOptions, setNotify, withSmtpOptions } from '../ui/notify.ts';
+import { shennongOf } from '../ui/shennong.ts';
 import { renderTable } from '../ui/table.ts';
 import { formatTime } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
@@ -20,34 +16,43 @@ interface EventsOptions extends VerbOptions, SmtpOptions {
   notify?: string[];
 }
 
+const REASON_LENGTH_MAX = 100;
+
 /** `feitian events`: past and current alerts of the cluster, and who is told of them. */
 export function register(program: Command): void {
-  verb(
+  const events = verb(
     program,
     'events',
-    'list the alerts that fired, newest first; with --notify, choose who is told of them, and send a test message',
+    'list the alerts that fired and the jobs that failed, newest first; with --notify, choose who is told of alerts, and send a test message',
     'feitian events --limit 5 --json',
     'feitian events --notify slack:https://hooks.slack.com/services/T0/B0/key https://example.org/hook',
     'feitian events --notify mailto:ops@example.org --smtp smtp://feitian@mail.example.org:587 --smtp-password-file password',
   )
-    .option('--limit <n>', `number of alerts, up to ${EVENTS_MAX}`, String(EVENTS_DEFAULT))
-    .option('--notify <address...>', 'tell these, and no others: a webhook, slack:<webhook> or mailto:<address>; "none" for nobody')
-    .option('--smtp <url>', 'the server for mail, such as smtp://user@mail.example.org:587, or smtps:// for port 465')
-    .option('--smtp-password-file <file>', 'has the password of that user')
-    .option('--smtp-from <address>', 'the sender (default: the user, if that is an address)')
-    .action((options: EventsOptions, command: Command) => (options.notify ? showNotify : showEvents)(options, command));
+    .option('--limit <n>', `number of alerts, and of jobs, up to ${EVENTS_MAX}`, String(EVENTS_DEFAULT))
+    .option('--notify <address...>', 'tell these, and no others: a webhook, slack:<webhook> or mailto:<address>; "none" for nobody');
+  withSmtpOptions(events).action((options: EventsOptions, command: Command) =>
+    (options.notify ? showNotify : showEvents)(options, command),
+  );
 }
 
-const showEvents = answer(list, ({ events }) => (events.length > 0 ? table(events) : 'no alert has fired'));
+const showEvents = answer(list, ({ events, jobs }) =>
+  [events.length > 0 ? alertTable(events) : 'no alert has fired', ...(jobs.length > 0 ? [jobTable(jobs)] : [])].join('\n\n'),
+);
 const showNotify = answer(notify, describeNotify, assertAllSent);
 
-async function list({ dir, limit: wanted, smtp, smtpPasswordFile, smtpFrom }: EventsOptions): Promise<{ events: Anomaly[] }> {
-  if (smtp ?? smtpPasswordFile ?? smtpFrom) throw new UsageError('the options for mail need --notify mailto:…');
-  const limit = eventsLimit.safeParse(wanted);
-  if (!limit.success) throw new UsageError(`--limit must be a whole number from 1 to ${EVENTS_MAX}, not ${wanted}`);
-  return await inCluster(dir, ({ cluster, kuafu }) =>
-    kuafu.service(shennongService, `nuwa://${cluster.name}/${SHENNONG_SERVICE}/`).events({ limit: limit.data }),
-  );
+async function list({ dir, limit: wanted, ...mail }: EventsOptions): Promise<{ events: Anomaly[]; jobs: JobTrouble[] }> {
+  if (mail.smtp ?? mail.smtpPasswordFile ?? mail.smtpFrom) throw new UsageError('the options for mail need --notify mailto:…');
+  const { data: limit } = eventsLimit.safeParse(wanted);
+  if (limit === undefined) throw new UsageError(`--limit must be a whole number from 1 to ${EVENTS_MAX}, not ${wanted}`);
+  return await inCluster(dir, async (member) => {
+    const shennong = shennongOf(member);
+    const { jobs } = await shennong.jobTroubles({ sinceMs: 0, limit }).catch((error) => {
+      // The cluster has an older version.
+      if (hasCode(error, 'Unimplemented')) return { jobs: [] };
+      throw error;
+    });
+    return { ...(await shennong.events({ limit })), jobs };
+  });
 }
 
 async function notify({ dir, notify: targets = [], ...smtp }: EventsOptions) {
@@ -55,21 +60,13 @@ async function notify({ dir, notify: targets = [], ...smtp }: EventsOptions) {
   return { ...wanted, sent: await setNotify(dir, wanted) };
 }
 
-function describeNotify({ to: all, sent }: Awaited<ReturnType<typeof notify>>): string {
-  const good = sent.filter(({ error }) => error === undefined);
-  return [`alerts go to ${all.join(', ') || 'nobody'}`, ...good.map(({ to }) => `test message to ${to}: ${accepted(to)}`)].join('\n');
+function describeNotify({ to, sent }: Awaited<ReturnType<typeof notify>>): string {
+  return [`alerts go to ${to.join(', ') || 'nobody'}`, ...acceptedLines(sent)].join('\n');
 }
 
-function assertAllSent({ sent }: Awaited<ReturnType<typeof notify>>): true {
-  const failed = sent.filter(({ error }) => error !== undefined);
-  if (failed.length > 0) throw new Error(failed.map(({ to, error }) => `the test message to ${to} failed: ${error}`).join('\n'));
-  return true;
-}
+const oneLine = (text: string): string => text.replaceAll(/\s+/g, ' ');
 
-/** Mail can be refused later. Alertmanager before 0.28 does not even tell whether the server took the text. */
-const accepted = (to: string): string => (to.startsWith('mailto:') ? 'sent; check that it has arrived' : 'accepted');
-
-function table(events: readonly Anomaly[]): string {
+function alertTable(events: readonly Anomaly[]): string {
   return renderTable(
     ['time', 'alert', 'severity', 'node', 'state', 'summary'],
     events.map(({ startsAtMs, alert, severity, node, state, summary }) => [
@@ -78,7 +75,20 @@ function table(events: readonly Anomaly[]): string {
       severity,
       node ?? '-',
       state,
-      summary.replaceAll(/\s+/g, ' '),
+      oneLine(summary),
+    ]),
+  );
+}
+
+function jobTable(jobs: readonly JobTrouble[]): string {
+  const short = (text: string): string => (text.length > REASON_LENGTH_MAX ? `${text.slice(0, REASON_LENGTH_MAX)} …` : text);
+  return renderTable(
+    ['time', 'job', 'state', 'reason'],
+    jobs.map(({ atMs, workflowId, outcome, isMended, reason }) => [
+      formatTime(atMs),
+      workflowId,
+      isMended ? `${outcome}, done since` : outcome,
+      short(oneLine(reason)),
     ]),
   );
 }

@@ -1,13 +1,14 @@
 import type { Command } from 'commander';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import type { PanguClient, Usage } from '../../../services/pangu/contract.ts';
+import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
 import { UsageError } from '../ui/action.ts';
 import { copies, size, wholeNumber } from '../ui/arguments.ts';
 import { onPangu, withPangu } from '../ui/cluster.ts';
 import { expand, walkFiles } from '../ui/pangu-paths.ts';
 import { quotaTable } from '../ui/quota-view.ts';
 import { shownName } from '../ui/shown.ts';
-import { describeSpace, sumSpace } from '../ui/space-view.ts';
+import { describeSpace, devicesHere, sumSpace } from '../ui/space-view.ts';
 import { renderTable, right } from '../ui/table.ts';
 import { formatBytes, formatCount } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
@@ -33,7 +34,7 @@ export function registerSpace(fs: Command): void {
 
   verb(fs, 'df', 'show used and free disk space per node, and why a disk takes no new data', 'feitian fs df').run(
     onPangu,
-    async (pangu) => sumSpace(await pangu.space()),
+    async (pangu, { dir }: VerbOptions) => sumSpace(await pangu.space(), isWrittenByHand(dir) ? undefined : devicesHere),
     describeSpace,
   );
 

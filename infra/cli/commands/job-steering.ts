@@ -1,9 +1,10 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import { wholeNumber } from '../ui/arguments.ts';
-import { existingJob } from '../ui/existing-job.ts';
+import { documentOf, existingJob } from '../ui/existing-job.ts';
 import { sendUpdate } from '../ui/follow-workflow.ts';
 import { progressLine } from '../ui/job-view.ts';
+import { assertMaySteer } from '../ui/may-steer.ts';
 import { onTemporal } from '../ui/temporal.ts';
 import { verb } from '../ui/verb.ts';
 
@@ -45,9 +46,11 @@ function isOn(text: string): boolean {
 /** Sends an update with the arguments that follow the id. */
 const update = (name: string) =>
   onTemporal(
-    async ({ client }, ...passed: unknown[]) => {
+    async ({ client, cluster }, ...passed: unknown[]) => {
       const [id, ...args] = passed.slice(0, -2) as [string, ...unknown[]]; // the last two are the options and the command
-      const { runId } = await existingJob(client, id);
+      const run = await existingJob(client, id);
+      const { runId } = run;
+      await assertMaySteer(cluster, id, await documentOf(client, run));
       const handle = client.workflow.getHandle(id, runId);
       const given = args.filter((each) => each !== undefined);
       await sendUpdate(handle, name, given).catch((error: Error) => {

@@ -1,6 +1,7 @@
 /** Parsers for the values of arguments and options. Commander prints their errors together with the name of the option. */
 import { InvalidArgumentError, Option } from 'commander';
 import { parseMs } from '../../../services/base/units.ts';
+import { localMsOf } from '../../../services/fuxi/core/job-dates.ts';
 import { REPLICAS_MAX } from '../../../services/pangu/contract-fields.ts';
 import { parseBytes } from './units.ts';
 
@@ -45,6 +46,10 @@ export function positiveDuration(text: string): number {
 export function durationOption(flags: string, description: string, standard?: string): Option {
   const option = new Option(flags, description).argParser(positiveDuration);
   return standard === undefined ? option : option.default(duration(standard), standard);
+}
+
+export function day(text: string): string {
+  return !text.includes('T') && !Number.isNaN(localMsOf(text)) ? text : refuse('not a day such as 2026-01-31.');
 }
 
 /** Parses `a,b`. */

@@ -1,14 +1,31 @@
 import type { Client, WorkflowExecutionDescription } from '@temporalio/client';
+import { FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
+import { hasSchedule, JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
+import type { Fields } from './job-values.ts';
 
-/** The workflow type of a job. */
-export const JOB_WORKFLOW_TYPE = 'fuxiJob';
-
-export async function existingJob(client: Client, id: string): Promise<WorkflowExecutionDescription> {
-  try {
-    const description = await client.workflow.getHandle(id).describe();
-    if (description.type === JOB_WORKFLOW_TYPE) return description;
-  } catch (error) {
-    if ((error as Error).name !== 'WorkflowNotFoundError') throw error;
-  }
+export async function existingJob(client: Client, id: string, types = [JOB_WORKFLOW_TYPE]): Promise<WorkflowExecutionDescription> {
+  const found = await client.workflow
+    .getHandle(id)
+    .describe()
+    .catch((error: Error) => {
+      if (error.name !== 'WorkflowNotFoundError') throw error;
+    });
+  if (found && types.includes(found.type)) return found;
+  if (found?.type === FUXI_BACKFILL) throw new Error(`${id} is a backfill; see its jobs with: feitian job list`);
+  if (await hasSchedule(client, id)) throw new Error(`${id} is a schedule; see its commands with: feitian job schedules --help`);
   throw new Error(`there is no job ${id}; see them with: feitian job list`);
+}
+
+/** The first event of a workflow has its input. */
+export async function documentOf(
+  { workflowService, options }: Client,
+  { workflowId, runId }: WorkflowExecutionDescription,
+): Promise<Fields> {
+  const { history } = await workflowService.getWorkflowExecutionHistory({
+    namespace: options.namespace,
+    execution: { workflowId, runId },
+    maximumPageSize: 1,
+  });
+  const [document] = history?.events?.[0]?.workflowExecutionStartedEventAttributes?.input?.payloads ?? [];
+  return JSON.parse(Buffer.from(document?.data ?? []).toString() || 'null') ?? {};
 }

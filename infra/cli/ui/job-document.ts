@@ -6,13 +6,21 @@ import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { UsageError } from './action.ts';
 import { commandIdentity } from './identity.ts';
-import { type PackedPrograms, packPrograms } from './local-programs.ts';
+import type { Fields } from './job-values.ts';
+import { isObject, type PackedPrograms, packPrograms } from './local-programs.ts';
 import { readDocument } from './read-document.ts';
 
+/** Changes a document before it is checked. */
+export type Completing = (document: Fields) => Fields;
+
 /** Reads a job document from a file, or from standard input for `-`, and packs the programs next to it. Errors: UsageError with all mistakes. */
-export async function readJobDocument(file: string, cluster: string): Promise<PackedPrograms & { job: Job }> {
+export async function readJobDocument(file: string, cluster: string, complete?: Completing): Promise<PackedPrograms & { job: Job }> {
   const { name, document } = await readDocument(file);
-  const packed = await packPrograms(document, file === '-' ? '.' : dirname(file), cluster);
+  const packed = await packPrograms(
+    complete && isObject(document) ? complete(document) : document,
+    file === '-' ? '.' : dirname(file),
+    cluster,
+  );
   const parsed = parseJob(packed.document);
   const problems = parsed.ok ? await sqlProblems(parsed.job) : parsed.problems;
   if (parsed.ok && problems.length === 0) return { ...packed, job: parsed.job };

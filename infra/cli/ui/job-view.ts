@@ -29,6 +29,10 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   const ended = ENDED_FROM_OUTSIDE[job.status];
   const phase = ended ?? (progress ? `${progress.phase}${progress.paused ? ', paused' : ''}` : job.status.toLowerCase());
   const lines = [`job      ${job.id}`, `run      ${job.runId}`, `phase    ${phase}, ${formatMs(tookMs)}${timeOfPhases(progress)}`];
+  if (progress?.date) lines.push(`date     ${progress.date.replace('T', ' ')}`);
+  if (progress?.waitsFor && !ended) lines.push(`after    ${progress.waitsFor.join(', ')}`);
+  const paused = Object.entries(progress?.tasks ?? {}).flatMap(([name, task]) => (task.paused ? [name] : []));
+  if (paused.length > 0 && !hasEnded(job.status)) lines.push(`paused   ${paused.join(', ')}`);
   const published = !ended && progress?.phase !== 'failed' && progress?.phase !== 'cancelled';
   for (const directory of (published && progress?.outputs) || []) lines.push(`output   ${directory}`);
   if (job.ui) lines.push(`web      ${job.ui}`);

@@ -57,7 +57,7 @@ const NAMED_FILE_BYTES_MAX = 16 * 2 ** 20;
 const SENT_AGAIN_MS = 86_400_000;
 
 type Fields = Record<string, unknown>;
-const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
+export const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 export async function packPrograms(given: unknown, directory: string, cluster: string): Promise<PackedPrograms> {
   const document = withCluster(withoutSchema(given), cluster);
@@ -114,15 +114,17 @@ function withoutSchema(document: unknown): unknown {
 
 /** `filePattern: /logs/*.log` means this cluster, as in `feitian fs`. */
 export function withCluster(document: unknown, cluster: string): unknown {
-  if (!isObject(document) || !Array.isArray(document.pipes)) return document;
-  const complete = (end: unknown): unknown =>
-    isObject(end) && typeof end.filePattern === 'string' && end.filePattern.startsWith('/')
-      ? { ...end, filePattern: `pangu://${cluster}${end.filePattern}` }
-      : end;
-  const pipes = document.pipes.map((pipe) =>
-    isObject(pipe) ? { ...pipe, source: complete(pipe.source), destination: complete(pipe.destination) } : pipe,
-  );
-  return { ...document, pipes };
+  if (!isObject(document)) return document;
+  const whole = (path: unknown): unknown => (typeof path === 'string' && path.startsWith('/') ? `pangu://${cluster}${path}` : path);
+  const endOf = (end: unknown): unknown => (isObject(end) && 'filePattern' in end ? { ...end, filePattern: whole(end.filePattern) } : end);
+  const pipeOf = (pipe: unknown): unknown =>
+    isObject(pipe) ? { ...pipe, source: endOf(pipe.source), destination: endOf(pipe.destination) } : pipe;
+  const { pipes, after } = document;
+  return {
+    ...document,
+    ...(Array.isArray(pipes) ? { pipes: pipes.map(pipeOf) } : {}),
+    ...(isObject(after) && Array.isArray(after.files) ? { after: { ...after, files: after.files.map(whole) } } : {}),
+  };
 }
 
 /** Writes the archives and images that Pangu doesn't have yet. */

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { messageOf } from '../../../services/base/errors.ts';
+import type { Delivery } from '../../../services/shennong/jobs-contract.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import { type AlertmanagerConfig, NOTIFY_FILE, type Notify, SMTPS_PORT, targetProblem, withPeople } from '../../prometheus/notify.ts';
@@ -10,6 +11,7 @@ import { sendTestMessages, type TestMessage } from '../../prometheus/test-messag
 import { findMonitoring, MONITORING_PROGRAMS } from '../../setup/monitoring.ts';
 import { UsageError } from './action.ts';
 import { clusterIn } from './cluster.ts';
+import type { Verb } from './verb.ts';
 
 /** The options about the server for mail. */
 export interface SmtpOptions {
@@ -17,6 +19,24 @@ export interface SmtpOptions {
   smtp?: string | undefined;
   smtpPasswordFile?: string | undefined;
   smtpFrom?: string | undefined;
+}
+
+export const withSmtpOptions = (command: Verb): Verb =>
+  command
+    .option('--smtp <url>', 'the server for mail, such as smtp://user@mail.example.org:587, or smtps:// for port 465')
+    .option('--smtp-password-file <file>', 'has the password of that user')
+    .option('--smtp-from <address>', 'the sender (default: the user, if that is an address)');
+
+/** Mail can be refused later. Alertmanager before 0.28 does not even tell whether the server took the text. */
+export const acceptedLines = (sent: readonly Delivery[]): string[] =>
+  sent
+    .filter(({ error }) => error === undefined)
+    .map(({ to }) => `test message to ${to}: ${to.startsWith('mailto:') ? 'sent; check that it has arrived' : 'accepted'}`);
+
+export function assertAllSent({ sent }: { sent: readonly Delivery[] }): true {
+  const failed = sent.filter(({ error }) => error !== undefined);
+  if (failed.length > 0) throw new Error(failed.map(({ to, error }) => `the test message to ${to} failed: ${error}`).join('\n'));
+  return true;
 }
 
 /** Errors: UsageError */
@@ -37,7 +57,7 @@ function parseServer(smtp: string): { host: string; user?: string } {
   if (url.password !== '') throw new UsageError('put the password into a file, and name it with --smtp-password-file');
   const port = Number(url.port || usual);
   if (url.protocol === 'smtps:' && port !== SMTPS_PORT)
-    throw new UsageError(`Alertmanager uses TLS from the start only on port ${SMTPS_PORT}; for STARTTLS write smtp://`);
+    throw new UsageError(`TLS from the start is only used on port ${SMTPS_PORT}; for STARTTLS write smtp://`);
   return { host: `${url.hostname}:${port}`, ...(url.username === '' ? {} : { user: decodeURIComponent(url.username) }) };
 }
 

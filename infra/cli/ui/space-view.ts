@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import type { NodeSpace } from '../../../services/pangu/contract.ts';
 import { shownName } from './shown.ts';
 import { renderTable, right } from './table.ts';
@@ -13,16 +14,22 @@ export interface Space {
   nodes: NodeSpace[];
 }
 
-export function sumSpace(nodes: NodeSpace[]): Space {
+/** The devices of a node that runs on this machine. Nodes with the same ones share their space. */
+export function devicesHere({ node, disks }: NodeSpace): string {
+  const devices = disks
+    .filter(({ state }) => state === 'healthy')
+    .map(({ path }) => statSync(path, { throwIfNoEntry: false })?.dev ?? node);
+  return devices.length === 0 ? node : [...new Set(devices)].sort().join();
+}
+
+export function sumSpace(nodes: NodeSpace[], devicesOf = ({ node }: NodeSpace): string => node): Space {
+  const once = (list: NodeSpace[]): NodeSpace[] => [...new Map(list.map((node) => [devicesOf(node), node])).values()];
   const sum = (list: NodeSpace[], of: (node: NodeSpace) => number): number => list.reduce((total, node) => total + of(node), 0);
   const up = nodes.filter((node) => node.up);
   return {
-    totalBytes: sum(up, ({ totalBytes }) => totalBytes),
+    totalBytes: sum(once(up), ({ totalBytes }) => totalBytes),
     panguBytes: sum(nodes, ({ bytes }) => bytes),
-    freeBytes: sum(
-      up.filter(({ draining }) => !draining),
-      ({ freeBytes }) => freeBytes,
-    ),
+    freeBytes: sum(once(up.filter(({ draining }) => !draining)), ({ freeBytes }) => freeBytes),
     nodes,
   };
 }
@@ -51,5 +58,6 @@ export function describeSpace({ totalBytes, panguBytes, freeBytes, nodes }: Spac
   const draining = nodes.filter((node) => node.up && node.draining).map(({ node }) => node);
   const back =
     draining.length === 0 ? [] : [`draining nodes take no new data; to use them again: feitian fs undrain ${draining.join(' ')}`];
-  return [table, ...disks, ...back].join('\n');
+  const isShared = nodes.reduce((sum, node) => sum + (node.up ? node.totalBytes : 0), 0) > totalBytes;
+  return [table, ...(isShared ? ['nodes share a disk, which counts once'] : []), ...disks, ...back].join('\n');
 }

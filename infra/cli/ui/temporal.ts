@@ -24,15 +24,21 @@ export async function withTemporal<T>(dir: string, use: (client: Client, cluster
 }
 
 /** Address and namespace come from cluster.json. Keys and certificates are never stored there, so they come from the environment. */
-async function temporalConfig(dir: string, { temporal: { address, namespace } }: ClusterInfo): Promise<TemporalConfig> {
+export async function temporalConfig(dir: string, { temporal: { address, namespace } }: ClusterInfo): Promise<TemporalConfig> {
   const named = await temporalFromEnvironment(process.env, join(dir, 'tls'));
   return named?.address === address ? { ...named, namespace } : { address, namespace };
 }
 
-/** Address of a run in Temporal's Web UI; `undefined` when the address of the Web UI is unknown. */
-export function webAddress({ temporal: { ui, namespace } }: ClusterInfo, workflowId: string, runId: string): string | undefined {
+/** Address of the workflows in Temporal's Web UI; `undefined` when the address of the Web UI is unknown. */
+export function workflowsAddress({ temporal: { ui, namespace } }: ClusterInfo): string | undefined {
   const base = ui?.replace(/\/+$/, '');
-  return base && `${base}/namespaces/${encodeURIComponent(namespace)}/workflows/${encodeURIComponent(workflowId)}/${runId}/history`;
+  return base && `${base}/namespaces/${encodeURIComponent(namespace)}/workflows`;
+}
+
+/** The same for one run. */
+export function webAddress(cluster: ClusterInfo, workflowId: string, runId: string): string | undefined {
+  const base = workflowsAddress(cluster);
+  return base && `${base}/${encodeURIComponent(workflowId)}/${runId}/history`;
 }
 
 export interface Temporal {

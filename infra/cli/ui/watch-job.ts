@@ -24,7 +24,7 @@ export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {
   const told = new Set<string>();
   const seen = (progress: JobProgress): undefined => {
     picture.show(progress);
-    for (const line of [...(progress.notes ?? []), ...waitLines(progress.tasks)].filter((each) => !told.has(each))) {
+    for (const line of [...notesOf(progress), ...waitLines(progress.tasks)].filter((each) => !told.has(each))) {
       told.add(line);
       picture.say(line);
     }
@@ -33,14 +33,16 @@ export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {
   await followProgress(handle, seen, following).finally(() => picture.stop());
 }
 
+const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ? [`it starts after ${waitsFor.join(', ')}`] : notes);
+
 /** How long a job that nobody waits for is asked how it reads its files. */
 const PLANNING_MS_MAX = 10_000;
 
 /** Prints what people should know of the plan of a job, as soon as it is there. */
 export async function tellNotes(handle: WorkflowHandle, picture: JobPicture = QUIET): Promise<void> {
-  const seen = ({ phase, notes = [] }: JobProgress): boolean => {
-    if (phase === 'planning') return false;
-    for (const note of notes) picture.say(note);
+  const seen = (progress: JobProgress): boolean => {
+    if (progress.phase === 'planning') return false;
+    for (const note of notesOf(progress)) picture.say(note);
     return true;
   };
   await followProgress(handle, seen, { signal: AbortSignal.timeout(PLANNING_MS_MAX) });

@@ -1,14 +1,17 @@
 import { codeBlock } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
 import { formatBytes } from '../../base/units.ts';
-import type { JobPlan, JobProgress, TaskProgress } from '../contract.ts';
+import type { EarlierRun, JobPlan, JobProgress, TaskProgress } from '../contract.ts';
 
 /**
  * The text that Temporal's Web UI shows as the workflow's current details: the DAG and a table of tasks. It is fixed-width text in a code block,
  * because the Web UI renders neither diagrams nor Markdown tables.
  */
-export function jobDetails(progress: JobProgress, plan: JobPlan | undefined): string {
-  const lines = [`**${progress.name}**: ${progress.paused ? 'paused' : progress.phase}`, ''];
+export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, namespace = 'default'): string {
+  const { name, date, waitsFor, after } = progress;
+  const lines = [`**${name}**${date === undefined ? '' : ` of ${date}`}: ${progress.paused ? 'paused' : progress.phase}`, ''];
+  if (waitsFor) lines.push('It starts after:', ...codeBlock(waitsFor.join('\n')), '');
+  if (after) lines.push(`After ${after.map((run) => linkTo(run, namespace)).join(', ')}`, '');
   // In a code block, because the output of a failed program may contain any Markdown.
   if (progress.failure) lines.push(...codeBlock(progress.failure), '');
   const tasks = Object.entries(progress.tasks);
@@ -25,6 +28,11 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined): st
   const ended = progress.phase === 'failed' || progress.phase === 'cancelled';
   if (progress.outputs.length > 0 && !ended) lines.push('', `Output: ${progress.outputs.map((path) => `\`${path}\``).join(', ')}`);
   return lines.join('\n');
+}
+
+function linkTo({ workflowId, runId }: EarlierRun, namespace: string): string {
+  const inPath = (text: string): string => encodeURIComponent(text).replace(/[()]/g, (bracket) => (bracket === '(' ? '%28' : '%29'));
+  return `[${workflowId.replace(/[^\w.:-]/g, '-')}](/namespaces/${inPath(namespace)}/workflows/${inPath(workflowId)}/${inPath(runId)}/history)`;
 }
 
 export function taskDetails(task: string, progress: TaskProgress): string {

@@ -21,8 +21,12 @@ import {
 } from '../contract.ts';
 import { completeCopy, parseCopy } from './copy-task.ts';
 import { findCycle, topologicalOrder } from './dag.ts';
+import { ATTEMPTS_DEFAULT } from './failure-policy.ts';
+import { dateOf, isDated, localMsOf } from './job-dates.ts';
 import { isObject } from './object-path.ts';
 import { splitPartitions } from './partition-task.ts';
+import { fillDocument, variablesOf } from './placeholders.ts';
+import { type After, RUN_FIELDS, timeSchema } from './run-fields.ts';
 import { INSTANCES_IN_JOB_MAX } from './shards.ts';
 import { isShared } from './shared-path.ts';
 import { parseSort, splitSort } from './sort-task.ts';
@@ -93,7 +97,7 @@ const taskSchema = z.strictObject({
     .prefault({}),
   labels: z.record(z.string(), z.string()).optional(),
   gang: z.boolean().default(false),
-  retry: z.strictObject({ maxAttempts: z.int().min(1).max(100).default(4) }).prefault({}),
+  retry: z.strictObject({ maxAttempts: z.int().min(1).max(100).default(ATTEMPTS_DEFAULT) }).prefault({}),
   backup: z
     .strictObject({
       enabled: z.boolean().default(true),
@@ -147,9 +151,6 @@ function isInstances(value: unknown): boolean {
   return value === 'auto' || (Number.isInteger(value) && (value as number) >= 1 && (value as number) <= INSTANCES_MAX);
 }
 
-/** Three digits of days are enough for any job, and Temporal's timers take them. */
-const TIMEOUT = /^[1-9]\d{0,5}[smhd]$/;
-
 /** Written by `feitian job submit --sign`: see submission.ts. */
 const submitterSchema = z.strictObject({
   token: z.string().max(16_384),
@@ -167,7 +168,8 @@ export const jobSchema = z.strictObject({
     .refine((name) => name.split('/').every((part) => !['', '.', '..'].includes(part)), 'must be a name such as "research/search"')
     .default('default'),
   priority: z.int().min(0).max(9).default(5),
-  timeout: z.string().regex(TIMEOUT, 'must be a time such as "90s", "30m", "12h" or "7d"').optional(),
+  timeout: timeSchema.optional(),
+  ...RUN_FIELDS,
   tasks: z.record(z.string().regex(TASK_NAME, 'a task name is 1 to 64 letters, digits, "_" or "-"'), taskSchema),
   pipes: z.array(pipeSchema).default([]),
   programs: panguPath.optional(),
@@ -219,6 +221,8 @@ export interface Task {
   image?: string;
   /** Set to false if the command can't reach any network. */
   network?: false;
+  /** The date and the parameters of the job, for the environment of its program. */
+  variables?: Record<string, string>;
   instances: number | 'auto';
   resources: Resources;
   labels?: Record<string, string>;
@@ -239,6 +243,11 @@ export interface Job {
   priority: number;
   /** How long after its start the job fails, if its tasks have not ended. */
   timeoutMs?: number;
+  /** The local time for which it runs (job-dates.ts). */
+  date?: string;
+  after?: After;
+  /** When it must be done, and in which time zone. */
+  due?: { at: string; timezone: string };
   /** A failed run of the same job. What its finished tasks wrote is used again. */
   retryOf?: string;
   tasks: Record<string, Task>;
@@ -250,7 +259,7 @@ export interface Job {
 export type ParsedJob = { ok: true; job: Job } | { ok: false; problems: Problem[] };
 
 export function parseJob(document: unknown): ParsedJob {
-  const parsed = readJob(document);
+  const parsed = isDated(document) ? readDatedJob(document) : readJob(document);
   return parsed.ok ? parsed : { ok: false, problems: bounded(parsed.problems) };
 }
 
@@ -259,6 +268,26 @@ function bounded(problems: Problem[]): Problem[] {
   const told = problems.slice(0, PROBLEMS_TOLD_MAX).map(({ path, message }) => ({ path: short(path), message: short(message) }));
   const more = problems.length - told.length;
   return more > 0 ? [...told, { path: '', message: `and ${more} more problems` }] : told;
+}
+
+/** Stands for the date while a document is only checked. The workflow gives each document its date before it parses it. */
+const ANY_DATE = '2000-01-01';
+
+function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
+  const date = RUN_FIELDS.date.safeParse(document.date).data ?? ANY_DATE;
+  const given = RUN_FIELDS.parameters.safeParse(document.parameters);
+  if (!given.success) return readJob(document);
+  const values = { date, parameters: given.data ?? {} };
+  const { filled, problems } = fillDocument(document, values);
+  if (problems.length > 0) return { ok: false, problems };
+  const parsed = readJob(filled);
+  if (!parsed.ok) return parsed;
+  const { after, due, timezone = 'UTC' } = jobSchema.parse(filled);
+  const job: Job = { ...parsed.job, date: dateOf(localMsOf(date)), ...(due === undefined ? {} : { due: { at: due, timezone } }) };
+  for (const task of Object.values(job.tasks)) task.variables = variablesOf(values);
+  if (!after) return { ok: true, job };
+  const jobs = after.jobs.map((each) => each.split('@')).map(([name, day = date.slice(0, 10)]) => ({ name: name!, date: day }));
+  return { ok: true, job: { ...job, after: { jobs, files: after.files, timeoutMs: parseMs(after.timeout)! } } };
 }
 
 function readJob(document: unknown): ParsedJob {

@@ -27,6 +27,12 @@ const KINDS: Record<FuxiCode, FailureKind> = {
   PermissionDenied: 'fatal',
 };
 
+export const ATTEMPTS_DEFAULT = 4;
+
+/** Whether a program has ended by itself and said why. If it says the same twice, it has a bug. A signal or a bare exit code can have many causes. */
+export const isExplained = (code: FuxiCode, message: string): boolean =>
+  code === 'ProgramFailed' && !/^(killed by|exit code \d+$)/.test(message);
+
 export const UNCOUNTED_MAX = 20;
 /** How long an instance avoids a node where it failed. If there is no other node, it can still run there. */
 export const AVOID_NODE_MS = 5_000;

@@ -14,6 +14,8 @@ export interface Instance {
   /** Failures that use up `maxAttempts`, and all others. */
   counted: number;
   uncounted: number;
+  /** What its program said when it last failed. */
+  lastFailure?: string;
   /** Nodes that it avoids, each with the time when that ends. */
   avoidUntilMs: Map<string, number>;
   notBeforeMs: number;

@@ -1,6 +1,7 @@
 /** The state of a JobMaster: answers to queries, the winning attempts, and which requests are allowed. It is plain data that the workflow updates. */
 import {
   type Decision,
+  type EarlierRun,
   FuxiError,
   type JobPhase,
   type JobPlan,
@@ -13,15 +14,24 @@ import { type Job, publishedOutput, type Task } from './document.ts';
 import { holdsInput } from './holds-input.ts';
 import type { FinishedTasks, PlannedJob, TaskPublication } from './planned-job.ts';
 import { noProgress, sumProgress } from './progress.ts';
+import { describeEarlier } from './run-fields.ts';
 import { withStages } from './task-stages.ts';
 
 const DECISIONS_MAX = 500;
+
+export interface Steered {
+  paused: boolean;
+  pausedTasks: string[];
+  priority: number;
+}
 
 export class JobState {
   phase: JobPhase = 'planning';
   paused = false;
   priority: number;
   plan: JobPlan | undefined;
+  /** The runs that it has waited for. */
+  cameAfter: EarlierRun[] = [];
   readonly decisions: Decision[] = [];
   #notes: string[] = [];
   readonly #pausedTasks = new Set<string>();
@@ -30,6 +40,8 @@ export class JobState {
   /** With the stages of its queries, once it is planned. */
   #job: Job;
   readonly #startedAtMs: number;
+  /** When it began to plan. */
+  #begunAtMs: number;
   /** The latest progress of each TaskMaster, by task and shard. */
   readonly #reports = new Map<string, Map<number, TaskProgress>>();
   readonly #winners = new Map<string, Winners>();
@@ -44,10 +56,16 @@ export class JobState {
     this.#written = job;
     this.#job = job;
     this.#startedAtMs = nowMs;
+    this.#begunAtMs = nowMs;
     this.priority = job.priority;
   }
 
   // ---- phases of the job ----
+
+  waited(runs: EarlierRun[], nowMs: number): void {
+    this.cameAfter = runs;
+    this.#begunAtMs = nowMs;
+  }
 
   planned(planned: PlannedJob, nowMs: number): void {
     this.#plannedAtMs = nowMs;
@@ -131,6 +149,16 @@ export class JobState {
     else this.#pausedTasks.delete(task);
   }
 
+  steered(): Steered {
+    return { paused: this.paused, pausedTasks: [...this.#pausedTasks], priority: this.priority };
+  }
+
+  steer({ paused, pausedTasks, priority }: Steered): void {
+    this.paused = paused;
+    this.priority = priority;
+    for (const task of pausedTasks) this.#pausedTasks.add(task);
+  }
+
   isPaused(task: string): boolean {
     return this.paused || this.#pausedTasks.has(task);
   }
@@ -191,10 +219,14 @@ export class JobState {
       outputs: this.#outputs().map((output) => output.directory),
       startedAtMs: this.#startedAtMs,
     };
+    const { date, after } = this.#job;
+    if (date !== undefined) progress.date = date;
+    if (after && this.phase === 'waiting') progress.waitsFor = [...after.jobs.map(describeEarlier), ...after.files];
+    if (this.cameAfter.length > 0) progress.after = this.cameAfter;
     if (this.#notes.length > 0) progress.notes = this.#notes;
     if (this.#failure !== undefined) progress.failure = this.#failure;
     if (this.#finishedAtMs !== undefined) progress.finishedAtMs = this.#finishedAtMs;
-    if (this.#plannedAtMs !== undefined) progress.planMs = this.#plannedAtMs - this.#startedAtMs;
+    if (this.#plannedAtMs !== undefined) progress.planMs = this.#plannedAtMs - this.#begunAtMs;
     if (this.#publishingAtMs !== undefined && this.#finishedAtMs !== undefined)
       progress.publishMs = this.#finishedAtMs - this.#publishingAtMs;
     return progress;
@@ -268,6 +300,7 @@ export class JobState {
     if (this.#pausedTasks.has(task)) progress.paused = true;
     for (const rerun of reruns) {
       progress.rerun += rerun.instances;
+      progress.lostMs = (progress.lostMs ?? 0) + rerun.attemptMs + (rerun.lostMs ?? 0);
       progress.failedAttempts += rerun.failedAttempts;
       progress.backups += rerun.backups;
       progress.running += rerun.finishedAtMs === undefined ? rerun.running : 0;

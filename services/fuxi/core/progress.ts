@@ -28,7 +28,7 @@ export function sumProgress(parts: readonly TaskProgress[]): TaskProgress {
       const value = part[key] ?? 0;
       if (key === 'startedAtMs') sum.startedAtMs = Math.min(sum.startedAtMs ?? value, value);
       else if (key === 'finishedAtMs') sum.finishedAtMs = Math.max(sum.finishedAtMs ?? value, value);
-      else sum[key] += value;
+      else sum[key] = (sum[key] ?? 0) + value;
     }
   }
   if (parts.some((part) => part.finishedAtMs === undefined)) delete sum.finishedAtMs;

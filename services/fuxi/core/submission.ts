@@ -54,6 +54,7 @@ export function touchedBy(job: Job): Touched[] {
       ...('module' in program && program.module.startsWith('pangu://') ? [reads(program.module.replace(/#[^#]*$/, ''))] : []),
     ],
   );
+  touched.push(...(job.after?.files ?? []).map((pattern) => reads(belowOf(pattern))));
   return [...new Map(touched.map((each) => [`${each.operation} ${each.path}`, each])).values()];
 }
 

@@ -16,7 +16,15 @@ import { type BackupRule, stragglerAgeMs } from './backup.ts';
 import type { Batch, RunningBatch } from './batch.ts';
 import { ContainerWants } from './container-wants.ts';
 import type { Decisions } from './decisions.ts';
-import { AVOID_NODE_MS, type FailureKind, failureKind, retryDelayMs, UNCOUNTED_MAX } from './failure-policy.ts';
+import {
+  ATTEMPTS_DEFAULT,
+  AVOID_NODE_MS,
+  type FailureKind,
+  failureKind,
+  isExplained,
+  retryDelayMs,
+  UNCOUNTED_MAX,
+} from './failure-policy.ts';
 import { type Instance, mayRunOn, newInstance, wakesOf } from './instance.ts';
 import { NodeRecords } from './node-records.ts';
 import { chooseInstances } from './placement.ts';
@@ -42,6 +50,8 @@ export interface TaskMasterOptions {
    * while an instance waits for a repair. @default instances that have not tried to read the lost input start
    */
   waitsForRepair?: () => boolean;
+  /** Whether a program that fails twice in the same words fails the task. It is called when one has. @default it gets all of its attempts */
+  sameFailureIsFatal?: () => boolean;
   /** See `batchSize`. */
   hasCurrentBatches?: () => boolean;
 }
@@ -353,6 +363,7 @@ export class TaskMaster {
     const instance = this.#instances.get(result.instance)!;
     const generation = instance.live.get(result.attempt)?.generation;
     instance.live.delete(result.attempt);
+    if ((instance.state === 'done' || !result.ok) && result.ms > 0) this.progress.lostMs = (this.progress.lostMs ?? 0) + result.ms;
     if (instance.state === 'done') return;
     if (!result.ok) {
       // The attempt started before a repair, and the input that it missed may exist by now. So start it again.
@@ -397,6 +408,15 @@ export class TaskMaster {
         result.code,
         `instance ${instance.index} failed ${times(instance.counted)}, the last time on ${node}: ${result.message}`,
       );
+    // Whoever asks for more attempts expects failures that pass.
+    const isBug =
+      isExplained(result.code, result.message) && result.message === instance.lastFailure && this.#options.maxAttempts <= ATTEMPTS_DEFAULT;
+    if (isBug && this.#options.sameFailureIsFatal?.())
+      return this.giveUp(
+        result.code,
+        `instance ${instance.index} failed twice in the same way, the last time on ${node}: ${result.message}`,
+      );
+    if (kind === 'counted') instance.lastFailure = result.message;
     if (instance.uncounted >= UNCOUNTED_MAX)
       return this.giveUp(
         result.code,

@@ -20,10 +20,15 @@ export function passedEnvironment(env: NodeJS.ProcessEnv): Record<string, string
   return passed;
 }
 
+/** The date and the parameters. Other names could change the programs that set up the fence, as `LD_PRELOAD` does. */
+export const jobVariables = ({ variables = {} }: AttemptOrder): Record<string, string> =>
+  Object.fromEntries(Object.entries(variables).filter(([name]) => /^FEITIAN_(DATE|HOUR|PARAMETER_\w+)$/.test(name)));
+
 /** The environment of a command. */
 export function programEnvironment(order: AttemptOrder, services: RunnerServices): Record<string, string> {
   return {
     ...passedEnvironment(process.env),
+    ...jobVariables(order),
     TMPDIR: services.tmpDirectory,
     FEITIAN_JOB: order.job.workflowId,
     FEITIAN_TASK: order.task,

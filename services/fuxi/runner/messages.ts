@@ -3,7 +3,8 @@ import type { SecurityConfig } from '../../zhongkui/contract.ts';
 import type { AttemptResult, BatchRequest } from '../contract.ts';
 
 /** Tubo → runner. Only one at a time: the next order comes after the result of the previous one. */
-export interface AttemptOrder extends Pick<BatchRequest, 'job' | 'task' | 'resources' | 'program' | 'input' | 'sideInputs' | 'output'> {
+export interface AttemptOrder
+  extends Pick<BatchRequest, 'job' | 'task' | 'resources' | 'program' | 'input' | 'sideInputs' | 'output' | 'variables'> {
   instance: number;
   attempt: number;
   /** What was unpacked in the working directory: the task's package, or the files that were sent with the job. */

@@ -2,6 +2,7 @@
 import type { RecordFormat } from '../contract.ts';
 import type { Combine } from '../core/combine.ts';
 import type { MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
+import { jobVariables } from './environment.ts';
 import { becomeUser } from './fence.ts';
 import { GroupValues, view } from './group-values.ts';
 import { loadModule } from './load-module.ts';
@@ -18,6 +19,7 @@ export async function prepareModule(module: string, order: AttemptOrder, service
     await services.pangu();
     becomeUser(services.fence);
   }
+  Object.assign(process.env, jobVariables(order));
   const program = await loadModule(module, order.input.kind, services.places, services.pangu);
   // Set TMPDIR only after loading, because the TypeScript loader keeps a cache in the machine's own TMPDIR, which all containers share.
   process.env.TMPDIR = services.tmpDirectory;

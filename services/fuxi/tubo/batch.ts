@@ -160,7 +160,7 @@ class Batch {
   }
 
   #order(instance: number, attempt: number, file: string): AttemptOrder {
-    const { job, task, resources, program, input, sideInputs, output, package: archive, programs, network } = this.#request;
+    const { job, task, resources, program, input, sideInputs, output, package: archive, programs, network, variables } = this.#request;
     const { image } = this.#container;
     const unpacked = archive !== undefined ? 'package' : programs !== undefined ? 'sent' : undefined;
     return {
@@ -176,6 +176,7 @@ class Batch {
       ...(unpacked ? { unpacked } : {}),
       ...(image ? { image } : {}),
       ...(network === false ? { network } : {}),
+      ...(variables ? { variables } : {}),
       logFile: file,
       trace: currentTrace(),
     };

@@ -8,6 +8,7 @@ import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../../servic
 import type { FilesInput } from '../../../services/fuxi/core/document.ts';
 import { noProgress } from '../../../services/fuxi/core/progress.ts';
 import { unlikeSamples } from '../../../services/fuxi/core/unlike-samples.ts';
+import { eventually } from '../../helpers/eventually.ts';
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 
 /** On a busy machine a backup would start now and then, and another attempt win. */
@@ -95,7 +96,7 @@ describe('fuxiJob', () => {
     await Worker.runReplayHistory({ workflowBundle: await workflowBundle(silentLogger) }, history, history.id);
   });
 
-  it('starts again with other types, if a value does not fit what the samples of its files showed', async () => {
+  it('starts again with other types, if a value does not fit what the samples of its files showed, and stays paused', async () => {
     const source = { filePattern: 'pangu://local/sales.csv', format: 'csv', table: { header: true } };
     const document = {
       name: 'sales',
@@ -105,16 +106,22 @@ describe('fuxiJob', () => {
     const facts = { instances: 1, bytes: [1], preferred: [[0]], nodes: ['node-1'], splits: '/x', inputBytes: 1, inputFiles: 1 };
     const message = unlikeSamples('/sales.csv, row 9, column zip: "N/A" is no BIGINT', { zip: 'text' }, 'input');
     const tables: unknown[] = [];
-    const runBatch: RunBatch = (request, signal) =>
-      tables.length > 1
-        ? succeed(request, signal)
-        : { results: [{ ...request.attempts[0]!, ok: false, ms: 5, code: 'InputCorrupt', message }] };
+    const job = () => stage.environment.client.workflow.getHandle(`job-${ids}`);
+    const runBatch: RunBatch = async (request, signal) => {
+      if (tables.length > 1) return succeed(request, signal);
+      await job().executeUpdate('pause');
+      return { results: [{ ...request.attempts[0]!, ok: false, ms: 5, code: 'InputCorrupt', message }] };
+    };
     const { result, trace } = await play(stage, { plan: { tasks: { sum: facts } }, runBatch }, async () => {
       stage.steps.planJob = async ({ job }) => {
         tables.push((job.tasks.sum!.input as FilesInput).table);
         return { tasks: { sum: facts } };
       };
-      return (await start(document)).result() as Promise<JobResult>;
+      const handle = await start(document);
+      await eventually(() => expect(tables).toHaveLength(2));
+      await eventually(async () => expect(await job().query('progress')).toMatchObject({ phase: 'running', paused: true }));
+      await job().executeUpdate('resume');
+      return handle.result() as Promise<JobResult>;
     });
     expect(tables).toEqual([{ header: true }, { header: true, types: { zip: 'text' } }]);
     expect(result.tasks.sum).toMatchObject({ done: 1, failedAttempts: 0 });
@@ -187,7 +194,7 @@ describe('fuxiJob', () => {
     });
     expect(result.failure).toMatchObject({
       type: 'ProgramFailed',
-      message: expect.stringMatching(/^map: instance \d failed 4 times, .*exit code 3: no such luck/),
+      message: expect.stringMatching(/^map: instance \d failed twice in the same way, .*exit code 3: no such luck/),
     });
     expect(result.progress).toMatchObject({ phase: 'failed', failure: expect.stringContaining('no such luck') });
     expect(trace.published).toEqual([]);

@@ -1,6 +1,8 @@
 /** Prints the answer of a query while it arrives: as a table for people, or as data for programs. */
+
 import type { QueryColumn, QueryValue } from '../../../../services/odps/contract.ts';
 import { writeOut } from '../copy/standard.ts';
+import { csvCell } from '../csv.ts';
 import { JsonList } from '../list-output.ts';
 import { right } from '../table.ts';
 import { FittingTable } from './fitting-table.ts';
@@ -76,10 +78,6 @@ function csvOutput(columns: readonly QueryColumn[]): SqlOutput {
   };
   return { add: (row) => write(line(row.map(textOf))), end: () => write('') };
 }
-
-/** An empty text is in quotes, which tells it from null. */
-const csvCell = (text: string | undefined): string =>
-  text === undefined ? '' : text === '' || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 
 function textOf(value: QueryValue): string | undefined {
   if (value === null) return undefined;

@@ -1,0 +1,40 @@
+import { ApplicationFailure, activityInfo } from '@temporalio/activity';
+import { hasCode } from '../../services/base/errors.ts';
+import { findFiles, findObjects, hiddenFor } from '../../services/fuxi/client.ts';
+import type { EarlierRun } from '../../services/fuxi/contract.ts';
+import type { Job } from '../../services/fuxi/core/document.ts';
+import { isObject } from '../../services/fuxi/core/object-path.ts';
+import { describeEarlier } from '../../services/fuxi/core/run-fields.ts';
+import { isShared } from '../../services/fuxi/core/shared-path.ts';
+import { checkSubmitter } from './check-submitter.ts';
+import { refuse } from './failures.ts';
+import type { FuxiServices } from './services.ts';
+
+/**
+ * Looks once whether all that a job waits for is there. If not, it fails with the type Waiting, and Temporal tries again: so a wait of any length adds nothing to the
+ * history. Failures: SubmitterUnknown, PermissionDenied, InvalidJob. @returns the runs of the earlier jobs
+ */
+export function createCheckAfter(services: FuxiServices) {
+  return async function checkAfter(job: Job): Promise<EarlierRun[]> {
+    const { jobs, files } = job.after!;
+    if (services.submitters) await checkSubmitter(services.submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
+    const runs = await Promise.all(jobs.map(async (earlier) => (await services.shennong.succeededJob(earlier)).run));
+    const found = await Promise.all(files.map((pattern) => isThere(services, pattern)));
+    const missing = [...jobs.filter((_, i) => !runs[i]).map(describeEarlier), ...files.filter((_, i) => !found[i])];
+    if (missing.length > 0) throw ApplicationFailure.create({ type: 'Waiting', message: missing.join(', '), category: 'BENIGN' });
+    return runs as EarlierRun[];
+  };
+}
+
+async function isThere({ pangu, sharedFiles, ossFiles }: FuxiServices, pattern: string): Promise<boolean> {
+  try {
+    const isHidden = hiddenFor(pattern);
+    const found = await (isObject(pattern) ? findObjects(ossFiles, pattern) : findFiles(isShared(pattern) ? sharedFiles : pangu, pattern));
+    return found.some(({ path }) => !isHidden(path));
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'NoSuchBucket')) return false;
+    throw hasCode(error, 'EINVAL', 'ENAMETOOLONG')
+      ? refuse('InvalidJob', `after: ${pattern} can't be read: ${error.reason}`, { cause: error })
+      : error;
+  }
+}

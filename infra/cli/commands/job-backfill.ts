@@ -1,0 +1,75 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import { AT_ONCE_MAX, BACKFILL_DATES_MAX, type BackfillProgress, FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
+import { datesOf } from '../../../services/fuxi/core/job-dates.ts';
+import { cronOf } from '../../temporal/job-schedules.ts';
+import { UsageError } from '../ui/action.ts';
+import { day, positiveNumber } from '../ui/arguments.ts';
+import { showProgress } from '../ui/follow-workflow.ts';
+import type { Fields } from '../ui/job-values.ts';
+import { steeredSchedule } from '../ui/may-steer.ts';
+import { LinePicture } from '../ui/picture.ts';
+import { localTime } from '../ui/schedule-view.ts';
+import { type StartOptions, shortId, startAndFollow, startWorkflow, tellEnd, withFollowing } from '../ui/start-workflow.ts';
+import { formatCount, quantity } from '../ui/units.ts';
+import { verb } from '../ui/verb.ts';
+
+interface BackfillOptions extends StartOptions {
+  from: string;
+  to: string;
+  atOnce: number;
+}
+
+export function registerBackfill(schedules: Command): void {
+  withFollowing(
+    verb(
+      schedules,
+      'backfill <job>',
+      'run a job for each time of its schedule on past days, the oldest first; `job cancel` ends it',
+      'feitian job schedules backfill report --from 2026-01-01 --to 2026-01-30 --at-once 3 --watch',
+    ),
+  )
+    .requiredOption('--from <day>', 'the first day', day)
+    .requiredOption('--to <day>', 'the last day', day)
+    .option('--at-once <n>', 'how many jobs run at the same time', atOnce, 1)
+    .answer((name: string, options: BackfillOptions) =>
+      startAndFollow(
+        options,
+        async (client, cluster) => {
+          const { document: job, described } = await steeredSchedule({ client, cluster }, name);
+          const dates = pastDates(job, options);
+          process.stderr.write(`feitian: ${quantity(dates.length, 'job')}, from ${dates[0]} to ${dates.at(-1)}\n`);
+          const backfill = { job, dates, atOnce: options.atOnce };
+          return startWorkflow(client, FUXI_BACKFILL, shortId('backfill', name), backfill, { memo: described.action.memo ?? {} });
+        },
+        { untilEnd },
+      ),
+    );
+}
+
+function atOnce(text: string): number {
+  if (positiveNumber(text) > AT_ONCE_MAX) throw new InvalidArgumentError(`more than ${AT_ONCE_MAX}.`);
+  return positiveNumber(text);
+}
+
+function pastDates(job: Fields, { from, to }: BackfillOptions): string[] {
+  const now = localTime(job.timezone, Date.now());
+  if (from > to) throw new UsageError('--from is after --to');
+  if (to > now) throw new UsageError(`--to is after today, ${now.slice(0, 10)}`);
+  const dates = datesOf(cronOf(job), from, to, BACKFILL_DATES_MAX).filter((date) => date <= now);
+  if (dates.length === 0) throw new UsageError(`the schedule of ${job.name} has no past time on these days`);
+  if (dates.length > BACKFILL_DATES_MAX)
+    throw new UsageError(`a backfill has at most ${formatCount(BACKFILL_DATES_MAX)} jobs; choose fewer days`);
+  return dates;
+}
+
+const progressLine = ({ dates, done, running, failed }: BackfillProgress): string =>
+  [
+    `${done} of ${dates} done`,
+    ...(failed.length > 0 ? [`${failed.length} failed`] : []),
+    ...(running.length > 0 ? [`now ${running.join(', ')}`] : []),
+  ].join(', ');
+
+const untilEnd = tellEnd<BackfillProgress, BackfillProgress>({
+  watch: (handle) => showProgress(handle, new LinePicture(process.stderr, progressLine)),
+  describe: ({ progress }) => progress && progressLine(progress),
+});

@@ -1,0 +1,151 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
+import { type Command, Option } from 'commander';
+import { OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
+import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
+import { applySchedule, findSchedule, jobSchedules, scheduleHandle } from '../../temporal/job-schedules.ts';
+import { runStatus } from '../../temporal/running-workflows.ts';
+import { asTyped, UsageError } from '../ui/action.ts';
+import { clusterIn, inCluster } from '../ui/cluster.ts';
+import { followJob } from '../ui/follow-job.ts';
+import type { Completing } from '../ui/job-document.ts';
+import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from '../ui/job-values.ts';
+import { assertMaySteer, steeredSchedule } from '../ui/may-steer.ts';
+import { describeSchedule, type ShownSchedule, scheduleTable, shownSchedule } from '../ui/schedule-view.ts';
+import { sendJob } from '../ui/send-job.ts';
+import { shennongOf } from '../ui/shennong.ts';
+import { type StartOptions, startAndFollow, withFollowing } from '../ui/start-workflow.ts';
+import { onTemporal, type Temporal, withTemporal } from '../ui/temporal.ts';
+import { type VerbOptions, verb } from '../ui/verb.ts';
+import { registerBackfill } from './job-backfill.ts';
+
+interface ScheduleOptions extends VerbOptions, ValueOptions {
+  overlap?: string;
+  catchUp?: string;
+}
+
+/** How long to wait for Temporal to start a run, and for Shennong to say who is told. */
+const PATIENCE_MS = 5_000;
+
+/** `feitian job schedule`, `apply` and `schedules …`. */
+export function registerSchedules(job: Command): void {
+  withSetOption(
+    verb(
+      job,
+      'schedule <file> [cron]',
+      'run a job at certain times, such as every night; it replaces the schedule of a job with the same name',
+      'feitian job schedule report.yaml "15 2 * * *" --timezone Europe/Berlin',
+    ),
+  )
+    .option('--timezone <zone>', 'of the times and of {date} (default: that of the document, or UTC)')
+    .addOption(new Option('--overlap <rule>', 'what a run does while the one before has not ended (default: wait)').choices(OVERLAPS))
+    .option('--catch-up <time>', 'how late a run may start that was missed (default: 7d)')
+    .answer((file: string, cron: string | undefined, options: ScheduleOptions) => {
+      const { overlap, catchUp } = options;
+      const given = Object.entries({ cron, overlap, catchUp }).filter(([, value]) => value !== undefined);
+      const withTimes: Completing = (document) =>
+        given.length === 0 ? document : { ...document, schedule: { ...(document.schedule as Fields), ...Object.fromEntries(given) } };
+      return apply(file, options, withTimes);
+    }, describeSchedule);
+
+  withSetOption(
+    verb(job, 'apply <files...>', 'make or change the schedules that documents have in "schedule"', 'feitian job apply jobs/*.yaml'),
+  ).answer(
+    async (files: string[], options: ScheduleOptions) => {
+      const applied: ShownSchedule[] = [];
+      for (const file of files) applied.push(await apply(file, options, (document) => document));
+      return applied;
+    },
+    (applied) => applied.map(describeSchedule).join('\n'),
+  );
+
+  const schedules = verb(job, 'schedules', 'list the schedules, when they run next, and how their last runs went', 'feitian job schedules')
+    .enablePositionalOptions()
+    .run(onTemporal, ({ client }) => list(client), scheduleTable);
+
+  for (const [name, about, change] of [
+    ['pause', 'start no more runs; those that fall into the pause are left out', 'pause'],
+    ['resume', 'go on after a pause', 'unpause'],
+  ] as const)
+    verb(schedules, `${name} <job>`, about, `feitian job schedules ${name} report`).run(
+      onTemporal,
+      async (at, job: string) => {
+        await steeredSchedule(at, job);
+        await scheduleHandle(at.client, job)[change]();
+        return shownSchedule((await findSchedule(at.client, job))!);
+      },
+      describeSchedule,
+    );
+
+  withFollowing(verb(schedules, 'run <job>', 'run it now, also while it is paused', 'feitian job schedules run report --watch')).answer(
+    (job: string, options: StartOptions) => startAndFollow(options, (client, cluster) => runNow({ client, cluster }, job), followJob),
+  );
+
+  registerBackfill(schedules);
+
+  verb(schedules, 'remove <job>', 'remove a schedule; a run under way goes on', 'feitian job schedules remove report').run(
+    onTemporal,
+    async (at, name: string) => {
+      await steeredSchedule(at, name);
+      await scheduleHandle(at.client, name).delete();
+      return { name, removed: true };
+    },
+    ({ name }) => `the schedule of ${name} is removed`,
+  );
+}
+
+async function apply(file: string, options: ScheduleOptions, withTimes: Completing): Promise<ShownSchedule> {
+  const { dir } = options;
+  if ((await clusterIn(dir)).requireSubmitter)
+    throw new UsageError(
+      'this cluster requires signed jobs, and a schedule has no key to sign them. Instead, put this into a crontab: feitian job submit FILE',
+    );
+  const sent = await sendJob(file, dir, (written) => {
+    const document = withValues(withTimes(written), options);
+    if (!document.schedule) throw new UsageError(`${file} has no "schedule"; give the times with: feitian job schedule FILE "15 2 * * *"`);
+    if (document.date !== undefined) throw new UsageError(`${file} has a "date", which all runs would have; remove it`);
+    return document;
+  });
+  const applied = await withTemporal(dir, async (client, cluster) => {
+    const name = sent.document.name as string;
+    const before = await findSchedule(client, name);
+    if (before) await assertMaySteer(cluster, `the schedule of ${name}`, before.document);
+    await applySchedule(client, await withUser(sent.document, cluster, false), { source: sent.source });
+    if (before) process.stderr.write(`feitian: this replaces the schedule of ${name}\n`);
+    return (await findSchedule(client, name))!;
+  });
+  await warnIfNobodyIsTold(dir, sent.document);
+  return shownSchedule(applied);
+}
+
+async function warnIfNobodyIsTold(dir: string, { name, quotaGroup = 'default' }: Fields): Promise<void> {
+  const answer = await inCluster(dir, (member) => shennongOf(member).teams({}, { timeoutMs: PATIENCE_MS })).catch(() => undefined);
+  if (!answer || answer.teams.some(({ group }) => groupsAbove(quotaGroup as string).includes(group))) return;
+  process.stderr.write(asTyped(`feitian: nobody is told if ${name} fails; see: feitian job notify --help\n`));
+}
+
+async function list(client: Client): Promise<ShownSchedule[]> {
+  const shown = (await jobSchedules(client)).map(async (schedule) => {
+    const id = schedule.described.info.recentActions.at(-1)?.action.workflow.workflowId;
+    if (id === undefined) return shownSchedule(schedule);
+    return { ...shownSchedule(schedule), last: { id, status: (await runStatus(client, id))?.toLowerCase() ?? 'unknown' } };
+  });
+  return Promise.all(shown);
+}
+
+/** The schedule starts the run, so its rule for overlaps holds. */
+async function runNow(at: Temporal, name: string): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  const { info, policies } = (await steeredSchedule(at, name)).described;
+  const [running] = info.runningActions;
+  if (running && (policies.overlap === 'BUFFER_ALL' || policies.overlap === 'SKIP'))
+    throw new Error(`a run of ${name} has not ended; see it with: feitian job watch ${running.workflow.workflowId}`);
+  const handle = scheduleHandle(at.client, name);
+  await handle.trigger(policies.overlap);
+  for (const untilMs = performance.now() + PATIENCE_MS; performance.now() < untilMs; await delay(100)) {
+    const now = (await handle.describe()).info;
+    if (now.numActionsTaken === info.numActionsTaken) continue;
+    const { workflowId, firstExecutionRunId } = now.recentActions.at(-1)!.action.workflow;
+    return Object.assign(at.client.workflow.getHandle(workflowId), { firstExecutionRunId });
+  }
+  throw new Error(`the run of ${name} is asked for, but has not started yet; look for it with: feitian job list`);
+}

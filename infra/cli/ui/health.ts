@@ -1,0 +1,117 @@
+/** What `feitian health` looks at. Causes come before what follows from them, and what can't be seen is a problem too. */
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import { LEDGER_LIMIT_MAX } from '../../../services/pangu/healing-contract.ts';
+import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
+import { attachCluster } from '../../cluster/launch.ts';
+import { processName } from '../../cluster/process-run.ts';
+import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
+import { inCluster, type Membership } from './cluster.ts';
+import { fuxiMasterOf } from './fuxi.ts';
+import { panguMasterOf } from './pangu-master.ts';
+import { shellWords } from './shell-words.ts';
+import { shennongOf } from './shennong.ts';
+import { withTemporal } from './temporal.ts';
+import { quantity } from './units.ts';
+
+export interface HealthProblem {
+  problem: string;
+  advice: string;
+}
+
+const SOON = { timeoutMs: 5_000 };
+const FULL_SHARE = 0.95;
+const DAY_MS = 86_400_000;
+/** A worker that runs asks Temporal for work at least once a minute. */
+const POLL_MS_MAX = 90_000;
+
+const see = (problem: string, command: string): HealthProblem => ({ problem, advice: `see: feitian ${command}` });
+
+export async function findProblems(dir: string): Promise<HealthProblem[]> {
+  const stopped = await ofProcesses(dir);
+  if (stopped.length > 0) return stopped;
+  const ofServices = async (member: Membership): Promise<HealthProblem[]> => {
+    const checks = { Pangu: ofFiles, "Pangu's replicas": ofReplicas, Fuxi: ofNodes, 'alerts and jobs': ofWork };
+    return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
+  };
+  return (await Promise.all([orUnknown('Temporal', ofWorkers(dir)), orUnknown('Nuwa', inCluster(dir, ofServices))])).flat();
+}
+
+const orUnknown = (what: string, checking: Promise<HealthProblem[]>): Promise<HealthProblem[]> =>
+  checking.catch((error) => {
+    const problem = `the state of ${what} is unknown: ${messageOf(error)}`;
+    return [hasCode(error, 'PermissionDenied') ? { problem, advice: "use the administrator's key" } : see(problem, 'status')];
+  });
+
+async function ofProcesses(dir: string): Promise<HealthProblem[]> {
+  const cluster = await attachCluster(dir);
+  if (isWrittenByHand(cluster.dir)) return [];
+  try {
+    const { processes } = await cluster.status();
+    return processes
+      .filter(({ state }) => state !== 'ready')
+      .map(({ role, node, instance, state, log }) => ({
+        problem: `${processName(role, node ?? instance)} is not ready (${state})`,
+        advice: `read ${log}`,
+      }));
+  } catch (error) {
+    if (!hasCode(error, 'NotRunning')) throw error;
+    return [see(messageOf(error), 'status')];
+  }
+}
+
+const ofWorkers = (dir: string): Promise<HealthProblem[]> =>
+  withTemporal(dir, async ({ workflowService, options: { namespace } }) => {
+    const { pollers } = await workflowService.describeTaskQueue({ namespace, taskQueue: { name: FEITIAN_QUEUE }, taskQueueType: 1 });
+    const isThere = pollers.some(({ lastAccessTime }) => Date.now() - 1_000 * Number(lastAccessTime?.seconds ?? 0) < POLL_MS_MAX);
+    return isThere ? [] : [{ problem: 'no worker runs, so no job goes on', advice: 'start one: feitian run worker' }];
+  });
+
+async function ofFiles(member: Membership): Promise<HealthProblem[]> {
+  const { servers } = await panguMasterOf(member).space({}, SOON);
+  return servers.flatMap(({ node, up, disks, freeBytes, totalBytes }) => {
+    if (!up) return [see(`the chunk server of ${node} is down`, 'fs df')];
+    const bad = disks.filter(({ state }) => state !== 'healthy' && state !== 'retiring');
+    const isFull = totalBytes > 0 && 1 - freeBytes / totalBytes > FULL_SHARE;
+    return [
+      ...bad.map(({ path, state }) => see(`the disk ${path} of ${node} is ${state}`, 'fs df')),
+      ...(isFull ? [see(`the disks of ${node} are more than ${100 * FULL_SHARE} % full`, 'fs du')] : []),
+    ];
+  });
+}
+
+async function ofReplicas(member: Membership): Promise<HealthProblem[]> {
+  const master = panguMasterOf(member);
+  const kinds = ['chunkUnavailable', 'chunkDamaged', 'chunkAvailable'] as const;
+  const { entries } = await master.ledger({ kinds: [...kinds], sinceMs: Date.now() - DAY_MS, limit: LEDGER_LIMIT_MAX }, SOON);
+  // The newest entry of a chunk counts.
+  const lost = [...new Map(entries.toReversed().map(({ chunk, kind }) => [chunk, kind])).values()].filter(
+    (kind) => kind !== 'chunkAvailable',
+  );
+  const { chunks } = await master.lacking({ limit: 1 }, SOON);
+  return [
+    ...(lost.length > 0 ? [see(`${quantity(lost.length, 'chunk')} became unreadable within the last day`, 'fs fsck')] : []),
+    ...(chunks > 0 ? [see(`replicas are missing of ${quantity(chunks, 'chunk')}, which Pangu is copying`, 'fs ledger --since 1h')] : []),
+  ];
+}
+
+async function ofNodes(member: Membership): Promise<HealthProblem[]> {
+  const { nodes } = await fuxiMasterOf(member).nodes({}, SOON);
+  if (nodes.length === 0) return [see('no node runs jobs', 'status')];
+  return nodes.flatMap(({ id, problem }) => (problem ? [see(`${id} gets no new work: ${problem}`, 'fuxi nodes')] : []));
+}
+
+async function ofWork(member: Membership): Promise<HealthProblem[]> {
+  const shennong = shennongOf(member);
+  const { events } = await shennong.events({ limit: EVENTS_MAX }, SOON);
+  const { jobs, unsent } = await shennong.jobTroubles({ sinceMs: Date.now() - DAY_MS, limit: EVENTS_MAX }, SOON);
+  return [
+    ...unsent.map(({ to, error }) => see(`messages to ${to} can't be sent: ${error}`, 'job notify --help')),
+    ...jobs
+      .filter(({ isMended }) => !isMended)
+      .map(({ workflowId, outcome }) =>
+        see(`the job ${workflowId} ${outcome === 'late' ? 'is late' : 'has failed'}`, `job status ${shellWords([workflowId])}`),
+      ),
+    ...events.filter(({ state }) => state === 'firing').map(({ alert, summary }) => see(`the alert ${alert} fires: ${summary}`, 'events')),
+  ];
+}

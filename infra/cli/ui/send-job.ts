@@ -1,0 +1,38 @@
+/** From a job document in a file to one that a workflow can take, with its programs in Pangu. */
+import { basename, dirname, resolve } from 'node:path';
+import { clusterIn, withPangu } from './cluster.ts';
+import { type Completing, readJobDocument } from './job-document.ts';
+import type { Fields } from './job-values.ts';
+import { type PackedPrograms, sendArchives } from './local-programs.ts';
+
+/** Where a job came from. It is kept in the memo of its workflow, to find its programs again. */
+export interface JobSource {
+  directory: string;
+  /** Absent for standard input. */
+  file?: string;
+}
+
+export interface SentJob {
+  document: Fields;
+  source?: JobSource | undefined;
+}
+
+export async function sendJob(file: string, dir: string, complete: Completing): Promise<SentJob> {
+  const { name } = await clusterIn(dir);
+  const packed = await readJobDocument(file, name, complete);
+  const source = file === '-' ? { directory: resolve() } : { directory: resolve(dirname(file)), file: resolve(file) };
+  return { document: await sendPrograms(packed, dir), source };
+}
+
+/** @returns the document as it is submitted */
+export async function sendPrograms({ document, archives, images, tooLarge, missing }: PackedPrograms, dir: string): Promise<Fields> {
+  if (tooLarge.length > 0) process.stderr.write(`feitian: not sent, because programs have at most 16 MiB: ${tooLarge.join(', ')}\n`);
+  if (missing.length > 0)
+    process.stderr.write(`feitian: not beside the document: ${missing.join(', ')}. The nodes look among their own programs\n`);
+  const names = [...archives.flatMap(({ names }) => names), ...images.map(({ file }) => basename(file))];
+  if (names.length > 0) {
+    process.stderr.write(`feitian: sending ${names.join(', ')} with the job\n`);
+    await withPangu(dir, (pangu) => sendArchives(pangu, archives, images));
+  }
+  return document as Fields;
+}

@@ -1,0 +1,80 @@
+/** Jobs that run at certain times, as Temporal Schedules. There is one for each name of a job. */
+import type { Client, ScheduleDescription, ScheduleHandle, ScheduleOptions } from '@temporalio/client';
+import { type Cron, parseCron } from '../../services/base/cron.ts';
+import { cronCalendars } from '../../services/base/cron-calendars.ts';
+import { parseMs } from '../../services/base/units.ts';
+import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
+import { scheduleSchema } from '../../services/fuxi/core/run-fields.ts';
+
+export const JOB_WORKFLOW_TYPE = 'fuxiJob';
+
+const PREFIX = 'job-';
+const POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTHER', allow: 'ALLOW_ALL' } as const;
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): ScheduleHandle => client.schedule.getHandle(PREFIX + name);
+
+/** @param document valid, and with a schedule */
+export const cronOf = ({ schedule, timezone = 'UTC' }: Fields): Cron => ({
+  ...parseCron(scheduleSchema.parse(schedule).cron),
+  timeZone: timezone as string,
+});
+
+export function scheduleOptions(document: Fields, memo: Fields = {}): ScheduleOptions {
+  const name = document.name as string;
+  const { overlap, catchUp } = scheduleSchema.parse(document.schedule);
+  return {
+    scheduleId: PREFIX + name,
+    // From last year on, so that a backfill in the Web UI has the right times too.
+    spec: cronCalendars(cronOf(document), new Date().getUTCFullYear() - 1),
+    action: {
+      type: 'startWorkflow',
+      workflowType: JOB_WORKFLOW_TYPE,
+      // Temporal adds the time.
+      workflowId: name,
+      taskQueue: FEITIAN_QUEUE,
+      args: [document],
+      staticSummary: name,
+      memo,
+    },
+    policies: { overlap: POLICIES[overlap], catchupWindow: parseMs(catchUp)! },
+  };
+}
+
+/** Creates the schedule of a job, or changes it. One that is paused stays paused. */
+export async function applySchedule(client: Client, document: Fields, memo?: Fields): Promise<void> {
+  const options = scheduleOptions(document, memo);
+  await client.schedule.create(options).catch(async (error: Error) => {
+    if (error.name !== 'ScheduleAlreadyRunning') throw error;
+    const { spec, action, policies } = options;
+    await client.schedule.getHandle(options.scheduleId).update(({ state }) => ({ spec, action, policies: policies!, state }));
+  });
+}
+
+export interface JobSchedule {
+  name: string;
+  document: Fields;
+  described: ScheduleDescription;
+}
+
+export async function findSchedule(client: Pick<Client, 'schedule'>, name: string): Promise<JobSchedule | undefined> {
+  try {
+    const described = await scheduleHandle(client, name).describe();
+    return { name, document: (described.action.args?.[0] ?? {}) as Fields, described };
+  } catch (error) {
+    if ((error as Error).name !== 'ScheduleNotFoundError') throw error;
+    return undefined;
+  }
+}
+
+export const hasSchedule = (client: Client, name: string): Promise<boolean> => findSchedule(client, name).then(Boolean, () => false);
+
+/** By name. Temporal's list can be a moment behind. */
+export async function jobSchedules(client: Pick<Client, 'schedule'>): Promise<JobSchedule[]> {
+  const found: (JobSchedule | undefined)[] = [];
+  for await (const { scheduleId } of client.schedule.list())
+    if (scheduleId.startsWith(PREFIX)) found.push(await findSchedule(client, scheduleId.slice(PREFIX.length)));
+  const isOfJob = (each: JobSchedule | undefined): each is JobSchedule => each?.described.action.workflowType === JOB_WORKFLOW_TYPE;
+  return found.filter(isOfJob).sort((a, b) => (a.name < b.name ? -1 : 1));
+}

@@ -1,0 +1,57 @@
+/**
+ * The date of a job: the local time for which it runs, such as `2026-03-29T02:15`. It comes from the schedule and not from the clock, and is written into the document
+ * when the job starts. So a retry has the same date, and nothing later needs the time zone.
+ */
+import { offsetOf } from '../../base/clock-changes.ts';
+import { type Cron, isTimeZone, runsOn } from '../../base/cron.ts';
+import { parseMs } from '../../base/units.ts';
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
+
+/** Only a document with one of these has a date and placeholders. In any other, `{date}` is plain text. */
+const FIELDS = ['after', 'date', 'due', 'parameters', 'schedule', 'timezone'];
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export const isDated = (document: unknown): document is Fields =>
+  typeof document === 'object' && document !== null && FIELDS.some((field) => Object.hasOwn(document, field));
+
+/** A local time as if it were in UTC. @returns NaN unless it is a day, or a day with hour and minute */
+export function localMsOf(date: string): number {
+  const whole = date.includes('T') ? date : `${date}T00:00`;
+  const ms = /^\d{4}-\d\d-\d\dT\d\d:\d\d$/.test(whole) ? Date.parse(`${whole}Z`) : Number.NaN;
+  // JavaScript makes 2 March of 30 February.
+  return !Number.isNaN(ms) && dateOf(ms) === whole ? ms : Number.NaN;
+}
+
+export const dateOf = (localMs: number): string => new Date(localMs).toISOString().slice(0, 16);
+
+/** Gives a document that needs a date the one of this moment, unless it has one. */
+export function withDate(document: unknown, atMs: number): unknown {
+  if (!isDated(document) || document.date !== undefined) return document;
+  const { timezone } = document;
+  const zone = typeof timezone === 'string' && isTimeZone(timezone) ? timezone : 'UTC';
+  return { ...document, date: dateOf(atMs + offsetOf(zone)(atMs)) };
+}
+
+/** When a job must be done. @param due a time such as `3h`, or the next `06:00` @param fromMs when it was to start */
+export function dueMsOf(due: string, timezone: string, fromMs: number): number {
+  const waitMs = parseMs(due);
+  if (waitMs !== undefined) return fromMs + waitMs;
+  const offsetAt = offsetOf(timezone);
+  const fromLocalMs = fromMs + offsetAt(fromMs);
+  const todayMs = localMsOf(`${dateOf(fromLocalMs).slice(0, 10)}T${due}`);
+  const localMs = todayMs > fromLocalMs ? todayMs : todayMs + DAY_MS;
+  // The clocks can change in between.
+  return localMs - offsetAt(localMs - offsetAt(fromMs - (fromMs % MINUTE_MS)));
+}
+
+/** The dates of a schedule on these days and all between them, but no more than `max` + 1. */
+export function datesOf(cron: Cron, fromDay: string, toDay: string, max: number): string[] {
+  const dates: string[] = [];
+  for (let dayMs = localMsOf(fromDay); dayMs <= localMsOf(toDay) && dates.length <= max; dayMs += DAY_MS)
+    if (runsOn(cron, dayMs))
+      for (const hour of cron.hours) for (const minute of cron.minutes) dates.push(dateOf(dayMs + (60 * hour + minute) * MINUTE_MS));
+  return dates.slice(0, max + 1);
+}

@@ -1,0 +1,101 @@
+/**
+ * Puts the date and the parameters of a job into its paths, commands and queries: `{date}`, `{date-1d:yyyy/MM/dd}`, `{hour}` and `{region}`. Other text in braces
+ * stays, such as `{a,b}` in a pattern and `${HOME}` in a shell. `{{name}}` gives `{name}`.
+ */
+import type { Problem } from '../../base/problems.ts';
+import { dateOf, localMsOf } from './job-dates.ts';
+
+const PLACEHOLDER = /\{(\{[A-Za-z_][^{}\s]*\})\}|(?<!\$)\{([A-Za-z_]\w*)([+-]\d+[A-Za-z]*)?(?::([^{}\s][^{}]*))?\}/g;
+const FORMATS: Readonly<Record<string, string>> = { date: 'yyyy-MM-dd', hour: 'HH' };
+/** Where each stands in `2026-01-31T02:15`. */
+const PARTS: Readonly<Record<string, [from: number, to: number]>> = {
+  yyyy: [0, 4],
+  yy: [2, 4],
+  MM: [5, 7],
+  dd: [8, 10],
+  HH: [11, 13],
+  mm: [14, 16],
+};
+const PART = /yyyy|yy|MM|dd|HH|mm/g;
+const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, d: 86_400_000, w: 604_800_000 };
+/** What means nothing to a shell, to SQL in quotes, or to a pattern of paths. Two points could leave a directory, and two dashes begin a comment. */
+const PLAIN = /^(?!.*(\.\.|--))[\p{L}\p{N}_.,:/=@+-]+$/u;
+
+export interface Values {
+  date: string;
+  parameters: Readonly<Record<string, string | number | null>>;
+}
+
+class Mistake extends Error {}
+
+/** @returns the document with its values. It need not be valid otherwise */
+export function fillDocument(document: object, values: Values): { filled: object; problems: Problem[] } {
+  const problems: Problem[] = Object.entries(values.parameters).flatMap(([name, value]) =>
+    value === null ? [{ path: `parameters.${name}`, message: `has no value; give it one, such as with --set ${name}=…` }] : [],
+  );
+  const fill = (value: unknown, path: string): unknown => {
+    if (Array.isArray(value)) return value.map((item, i) => fill(item, `${path}[${i}]`));
+    if (typeof value === 'object' && value !== null)
+      return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, fill(field, path === '' ? key : `${path}.${key}`)]));
+    if (typeof value !== 'string' || !FILLED.test(path)) return value;
+    try {
+      return fillText(value, values, /\.command\[\d+\]$/.test(path));
+    } catch (error) {
+      if (!(error instanceof Mistake)) throw error;
+      problems.push({ path, message: error.message });
+      return value;
+    }
+  };
+  return { filled: fill(document, '') as object, problems };
+}
+
+const FILLED = /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
+
+/** @param isArgument of a command. One that is only a placeholder can have any value */
+function fillText(text: string, { date, parameters }: Values, isArgument: boolean): string {
+  return text.replace(PLACEHOLDER, (found, escaped?: string, name = '', shift?: string, format?: string) => {
+    if (escaped !== undefined) return escaped;
+    if (Object.hasOwn(FORMATS, name)) return formatted(shifted(date, shift), format ?? FORMATS[name]!);
+    const isKnown = Object.hasOwn(parameters, name);
+    // Such as the struct {a:1} in SQL.
+    if (!isKnown && format?.search(PART) === -1) return found;
+    if (!isKnown) {
+      const known = [...Object.keys(FORMATS), ...Object.keys(parameters)].join(', ');
+      throw new Mistake(`has ${found}, but there is no parameter ${name}, only ${known}; for the text itself, write {${found}}`);
+    }
+    if (shift !== undefined || format !== undefined) throw new Mistake(`has ${found}, but only date and hour can be moved or formatted`);
+    const value = String(parameters[name] ?? name);
+    if (PLAIN.test(value) || (isArgument && found === text)) return value;
+    const variable = variableOf(name);
+    throw new Mistake(
+      `has ${found}, whose value ${JSON.stringify(value)} could change its meaning; pass it as an argument of its own, or read ${variable}`,
+    );
+  });
+}
+
+/** Days are those of the calendar, also where clocks change. A month earlier than 31 March is the last day of February. */
+function shifted(date: string, shift = '+0d'): string {
+  const [, count, unit = ''] = /^([+-]\d{1,4})([hdwM])$/.exec(shift) ?? [];
+  if (count === undefined) throw new Mistake(`moves a date by ${shift}; write hours, days, weeks or months, such as -1h, -1d, +2w or -1M`);
+  const localMs = localMsOf(date);
+  if (unit !== 'M') return dateOf(localMs + Number(count) * UNIT_MS[unit]!);
+  const day = new Date(localMs);
+  const [year, month] = [day.getUTCFullYear(), day.getUTCMonth() + Number(count)];
+  const last = new Date(Date.UTC(year, month + 1, 0)).getUTCDate();
+  return dateOf(day.setUTCFullYear(year, month, Math.min(day.getUTCDate(), last)));
+}
+
+function formatted(date: string, format: string): string {
+  if (/[^-_/.: T]/.test(format.replace(PART, '')))
+    throw new Mistake(`has the format ${format}; write it with yyyy, yy, MM, dd, HH and mm, and - _ / . : or T between them`);
+  return format.replace(PART, (part) => date.slice(...PARTS[part]!));
+}
+
+const variableOf = (parameter: string): string => `FEITIAN_PARAMETER_${parameter.toUpperCase()}`;
+
+/** What programs get in their environment. */
+export const variablesOf = ({ date, parameters }: Values): Record<string, string> => ({
+  FEITIAN_DATE: fillText('{date}', { date, parameters }, false),
+  FEITIAN_HOUR: fillText('{hour}', { date, parameters }, false),
+  ...Object.fromEntries(Object.entries(parameters).map(([name, value]) => [variableOf(name), String(value)])),
+});

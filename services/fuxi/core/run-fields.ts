@@ -1,0 +1,89 @@
+/** The fields of a job document that say when it runs, and with which values. */
+import { z } from 'zod';
+import { CronError, isTimeZone, parseCron } from '../../base/cron.ts';
+import { localMsOf } from './job-dates.ts';
+
+/** Three digits of days are enough for any job, and Temporal's timers take them. */
+const TIME = /^[1-9]\d{0,5}[smhd]$/;
+export const timeSchema = z.string().regex(TIME, 'must be a time such as "90s", "30m", "12h" or "7d"');
+
+export const dateSchema = z
+  .string()
+  .refine((date) => !Number.isNaN(localMsOf(date)), 'must be a day such as "2026-01-31", or "2026-01-31T02:15"');
+
+const cronSchema = z.string().superRefine((text, context) => {
+  try {
+    parseCron(text);
+    if (/TZ=/.test(text)) throw new CronError('name the time zone in "timezone"');
+  } catch (error) {
+    if (!(error instanceof CronError)) throw error;
+    context.addIssue({ code: 'custom', message: `is no schedule: ${error.message}` });
+  }
+});
+
+export const OVERLAPS = ['wait', 'skip', 'cancel', 'allow'] as const;
+export const scheduleSchema = z.strictObject({
+  cron: cronSchema,
+  /** What a run does while the one before it has not ended. */
+  overlap: z.enum(OVERLAPS).default('wait'),
+  /** How late a run may start that was missed. */
+  catchUp: timeSchema.default('7d'),
+});
+
+const AFTER_MAX = 50;
+/** A name, and behind `@` the beginning of a date. */
+const EARLIER_JOB = /^[A-Za-z0-9][\w.-]{0,99}(@\d{4}-\d\d(-\d\d(T\d\d(:\d\d)?)?)?)?$/;
+
+export const RUN_FIELDS = {
+  schedule: scheduleSchema.optional(),
+  timezone: z.string().refine(isTimeZone, 'must be a time zone such as "Europe/Berlin"').optional(),
+  date: dateSchema.optional(),
+  /** Null: it must be set. */
+  parameters: z
+    .record(
+      z
+        .string()
+        .regex(/^(?!(date|hour)$)[a-z][a-z0-9_]{0,63}$/, 'a parameter has small letters, digits and "_", and is not "date" or "hour"'),
+      z.union([
+        z
+          .string()
+          .max(4_096)
+          .regex(/^[^\0]*$/),
+        z.number(),
+        z.null(),
+      ]),
+    )
+    .optional(),
+  after: z
+    .strictObject({
+      jobs: z
+        .array(z.string().regex(EARLIER_JOB, 'must be the name of a job, such as "clean" or "clean@{date-1d}"'))
+        .max(AFTER_MAX)
+        .default([]),
+      files: z
+        .array(
+          z.string().regex(/^(pangu:\/\/[^/]+\/|file:\/\/\/.|oss:\/\/[^/]+\/)/, 'must be a path such as pangu://local/in/{date}/_SUCCESS'),
+        )
+        .max(AFTER_MAX)
+        .default([]),
+      timeout: timeSchema.default('12h'),
+    })
+    .optional(),
+  due: z
+    .string()
+    .refine(
+      (due) => TIME.test(due) || /^([01]\d|2[0-3]):[0-5]\d$/.test(due),
+      'must be a time of day such as "06:00", or a time such as "3h"',
+    )
+    .optional(),
+};
+
+/** What a job waits for. */
+export interface After {
+  /** Each must have succeeded for a date that begins so. */
+  jobs: { name: string; date: string }[];
+  files: string[];
+  timeoutMs: number;
+}
+
+export const describeEarlier = ({ name, date }: After['jobs'][number]): string => `the job ${name} of ${date}`;

@@ -1,0 +1,48 @@
+/**
+ * Sends the messages about jobs. A message stays locked while it is sent, so no other process sends it too. If this process dies after the receiver has taken it,
+ * it is sent once more with the same id.
+ */
+import { sql } from 'drizzle-orm';
+import type { Clock } from '../../base/clock.ts';
+import { type Database, isDatabaseAway, rows } from '../../base/database.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Logger } from '../../base/log.ts';
+import { type Loop, startLoop } from '../../base/loop.ts';
+import { type JobMessage, shownTarget } from '../core/job-message.ts';
+import type { Team } from '../jobs-contract.ts';
+import { sendMessage } from '../send-message.ts';
+
+const LOOK_MS = 5_000;
+/** The wait after a failure doubles from 5 s up to this. */
+const RETRY_SECONDS_MAX = 600;
+/** A mail server can be down for a weekend. */
+const KEPT_DAYS = 7;
+
+export function sendMessages({ db, log, ...timing }: { db: Database; log: Logger; clock: Clock; signal: AbortSignal }): Loop {
+  const round = async (signal: AbortSignal): Promise<void> => {
+    await db.execute(sql`delete from shennong.messages where created_at < now() - make_interval(days => ${KEPT_DAYS})`);
+    while (!signal.aborted && (await sendNext(db, log)));
+  };
+  return startLoop({ name: 'messages.send', intervalMs: LOOK_MS, firstMs: 0, isPassing: isDatabaseAway, log, ...timing, round });
+}
+
+/** @returns whether one was due */
+function sendNext(db: Database, log: Logger): Promise<boolean> {
+  return db.transaction(async (tx) => {
+    const [next] = await rows<{ id: string; target: string; message: JobMessage; team: Team }>(
+      tx,
+      sql`select id, target, message, team from shennong.messages m join shennong.teams using (quota_group)
+        where next_at <= now() order by tries, created_at limit 1 for update of m skip locked`,
+    );
+    if (!next) return false;
+    const { id, target, message, team } = next;
+    const error = await sendMessage(target, message, id, team.smtp).then(() => undefined, messageOf);
+    if (error === undefined) await tx.execute(sql`delete from shennong.messages where id = ${id}`);
+    else {
+      log.warn({ to: shownTarget(target), error }, 'messages.not-sent');
+      await tx.execute(sql`update shennong.messages set tries = tries + 1, error = ${error},
+        next_at = clock_timestamp() + make_interval(secs => least(${RETRY_SECONDS_MAX}, 5 * 2 ^ least(tries, 10))) where id = ${id}`);
+    }
+    return true;
+  });
+}

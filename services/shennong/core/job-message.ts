@@ -1,0 +1,49 @@
+/** What a team is told of a job that has failed or is late. */
+import type { JobRecord, Team } from '../jobs-contract.ts';
+
+/** A webhook gets all of it as JSON. */
+export interface JobMessage {
+  subject: string;
+  text: string;
+  job?: Pick<JobRecord, 'workflowId' | 'runId' | 'name' | 'date' | 'user' | 'quotaGroup' | 'outcome' | 'reason'> & { link?: string };
+}
+
+export function jobMessage(record: JobRecord, { workflowsUrl }: Team): JobMessage {
+  const { workflowId, runId, name, date, user, quotaGroup, outcome, reason, atMs } = record;
+  const link = workflowsUrl && `${workflowsUrl}/${encodeURIComponent(workflowId)}/${runId}/history`;
+  const isLate = outcome === 'late';
+  const lines = [
+    isLate ? `It was due at ${new Date(atMs).toISOString()}, and has not ended.` : reason,
+    '',
+    `job    ${workflowId}`,
+    `user   ${user}`,
+    `group  ${quotaGroup}`,
+    ...(link ? [`web    ${link}`] : []),
+  ];
+  return {
+    subject: `Feitian: the job ${name} of ${date.replace('T', ' ')} ${isLate ? 'is late' : 'has failed'}`,
+    text: lines.join('\n'),
+    job: { workflowId, runId, name, date, user, quotaGroup, outcome, reason, ...(link ? { link } : {}) },
+  };
+}
+
+export const testMessage = (group: string): JobMessage => ({
+  subject: 'Feitian: a test message',
+  text: `You are told here of jobs of the quota group ${group} that fail or are late.`,
+});
+
+/** In a code block, so that a program's output can neither mention people nor make links. */
+export function slackText({ subject, text, job }: JobMessage): string {
+  const plain = (words: string): string =>
+    words.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('`', "'");
+  return [plain(subject), `\`\`\`${plain(text)}\`\`\``, ...(job?.link ? [`<${job.link}|Open in the Web UI>`] : [])].join('\n');
+}
+
+/** The path of a webhook is its secret. */
+export const shownTarget = (target: string): string => target.replace(/^((?:slack:)?https?:\/\/)(?:[^/@]*@)?([^/?]*).*$/s, '$1$2/…');
+
+/** The groups whose team can be told of a job, the nearest first. */
+export function groupsAbove(group: string): string[] {
+  const parts = group.split('/');
+  return [...parts.map((_, i) => parts.slice(0, parts.length - i).join('/')), 'default'];
+}

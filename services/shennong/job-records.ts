@@ -1,0 +1,93 @@
+/** The records of jobs in Postgres, and the messages that follow from them. */
+import { createHash } from 'node:crypto';
+import { inArray, sql } from 'drizzle-orm';
+import { type Database, inTransaction, rows } from '../base/database.ts';
+import { groupsAbove, jobMessage, shownTarget } from './core/job-message.ts';
+import type { Delivery, JobRecord, JobTrouble, UsageKey, UsageRow } from './jobs-contract.ts';
+import { jobs, messages, teams } from './tables.ts';
+
+const REASON_LENGTH_MAX = 4_000;
+
+/** Postgres stores neither the character 0 nor half a character. */
+const storable = (text: string): string => String(Buffer.from(text.replaceAll('\0', '')));
+
+/** @returns whether there are new messages to send */
+export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
+  const record = {
+    ...given,
+    user: storable(given.user),
+    quotaGroup: storable(given.quotaGroup),
+    reason: storable(given.reason.slice(0, REASON_LENGTH_MAX)),
+  };
+  const { atMs, usage, ...fields } = record;
+  return inTransaction(db, async (tx) => {
+    const added = await tx
+      .insert(jobs)
+      .values({ ...fields, ...usage, at: new Date(atMs) })
+      .onConflictDoNothing()
+      .returning({ runId: jobs.runId });
+    if (added.length === 0 || record.isStep || (record.outcome !== 'failed' && record.outcome !== 'late')) return false;
+    const groups = groupsAbove(record.quotaGroup);
+    const found = await tx.select().from(teams).where(inArray(teams.quotaGroup, groups));
+    const [nearest] = found.sort((a, b) => groups.indexOf(a.quotaGroup) - groups.indexOf(b.quotaGroup));
+    if (!nearest) return false;
+    const message = jobMessage(record, nearest.team);
+    for (const target of new Set(nearest.team.to)) {
+      const id = createHash('sha256').update(`${record.runId} ${record.outcome} ${target}`).digest('hex').slice(0, 32);
+      await tx.insert(messages).values({ id, quotaGroup: nearest.quotaGroup, target, message });
+    }
+    return true;
+  });
+}
+
+export async function succeededJob(db: Database, { name, date }: { name: string; date: string }) {
+  const [run] = await rows<{ workflowId: string; runId: string }>(
+    db,
+    sql`select workflow_id as "workflowId", run_id as "runId" from shennong.jobs
+      where name = ${name} and outcome = 'done' and starts_with(date, ${date}) order by at desc limit 1`,
+  );
+  return run ? { run } : {};
+}
+
+const KEYS: Readonly<Record<UsageKey, string>> = {
+  day: `to_char(at at time zone 'UTC', 'YYYY-MM-DD')`,
+  user: '"user"',
+  group: 'quota_group',
+  job: 'name',
+};
+
+export function usage(
+  db: Database,
+  { by, fromMs, untilMs }: { by: readonly UsageKey[]; fromMs: number; untilMs: number },
+): Promise<UsageRow[]> {
+  const keys = sql.raw(by.map((key) => `${KEYS[key]} as "${key}"`).join(', '));
+  const places = sql.raw(by.map((_, i) => i + 1).join(', '));
+  return rows(
+    db,
+    sql`select ${keys}, count(*)::float8 as jobs, (count(*) filter (where outcome = 'failed'))::float8 as failed,
+        sum(cpu_seconds) as "cpuSeconds", sum(memory_gib_seconds) as "memoryGiBSeconds",
+        sum(bytes_read)::float8 as "bytesRead", sum(bytes_stored)::float8 as "bytesStored"
+      from shennong.jobs where outcome <> 'late' and at >= to_timestamp(${fromMs / 1_000}) and at < to_timestamp(${untilMs / 1_000})
+      group by ${places} order by ${places}`,
+  );
+}
+
+export async function jobTroubles(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }) {
+  const troubles = await rows<JobTrouble>(
+    db,
+    sql`select workflow_id as "workflowId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
+        exists (select from shennong.jobs later where later.name = j.name and later.at > j.at and later.outcome = 'done'
+          and (not j.is_dated or later.date = j.date)) as "isMended"
+      from shennong.jobs j where outcome in ('failed', 'late') and not is_step and at >= to_timestamp(${sinceMs / 1_000}) order by at desc limit ${limit}`,
+  );
+  const failed = await rows<Required<Delivery>>(
+    db,
+    sql`select distinct target as "to", error from shennong.messages where error is not null`,
+  );
+  return { jobs: troubles, unsent: failed.map(({ to, error }) => ({ to: shownTarget(to), error })) };
+}
+
+/** Deletes the records of jobs that ended longer ago than this. */
+export async function forgetJobs(db: Database, olderThanMs: number): Promise<void> {
+  await db.execute(sql`delete from shennong.jobs where at < now() - make_interval(secs => ${olderThanMs / 1_000})`);
+}

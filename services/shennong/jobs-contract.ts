@@ -1,0 +1,96 @@
+/** Shennong's records of jobs: what they have used, how they ended, and who is told if one fails or is late. */
+import { z } from 'zod';
+import { idempotentMethod } from '../kuafu/contract.ts';
+import { wholeOf } from '../kuafu/resource-contract.ts';
+
+/** `late` is no end: the job has another record when it ends. */
+export const JOB_OUTCOMES = ['done', 'failed', 'cancelled', 'late'] as const;
+
+const usageSchema = z.object({ cpuSeconds: z.number(), memoryGiBSeconds: z.number(), bytesRead: z.number(), bytesStored: z.number() });
+
+export const jobRecordSchema = z.object({
+  workflowId: z.string(),
+  runId: z.string(),
+  name: z.string(),
+  user: z.string(),
+  quotaGroup: z.string(),
+  /** The local time for which it ran. Of a job without dates: its start in UTC. */
+  date: z.string(),
+  isDated: z.boolean(),
+  outcome: z.enum(JOB_OUTCOMES),
+  /** When it ended, or was due. */
+  atMs: z.number(),
+  /** Why it failed. */
+  reason: z.string().default(''),
+  /** It is a step of other work, such as the stages of a query. That work tells of its failure. */
+  isStep: z.boolean(),
+  usage: usageSchema.optional(),
+});
+export type JobRecord = z.output<typeof jobRecordSchema>;
+
+/** Who is told of the jobs of a quota group. */
+export const teamSchema = z.object({
+  /** Each is a web address, `slack:<webhook address>` or `mailto:<address>`. */
+  to: z.array(z.string()).max(50),
+  smtp: z
+    .object({ host: z.string(), user: z.string().optional(), password: z.string().optional(), from: z.string().optional() })
+    .optional(),
+  /** The workflows of the cluster in Temporal's Web UI. */
+  workflowsUrl: z.string().optional(),
+});
+export type Team = z.output<typeof teamSchema>;
+
+export const USAGE_KEYS = ['day', 'user', 'group', 'job'] as const;
+export type UsageKey = (typeof USAGE_KEYS)[number];
+const usageRowSchema = usageSchema.extend({
+  ...z.object({ day: z.string(), user: z.string(), group: z.string(), job: z.string() }).partial().shape,
+  jobs: z.number(),
+  failed: z.number(),
+});
+export type UsageRow = z.output<typeof usageRowSchema>;
+
+const troubleSchema = jobRecordSchema.pick({ workflowId: true, outcome: true, atMs: true, reason: true }).extend({
+  /** The same job has succeeded since. */
+  isMended: z.boolean(),
+});
+export type JobTrouble = z.output<typeof troubleSchema>;
+
+/** `to` is without the secret part of its address. */
+const deliverySchema = z.object({ to: z.string(), error: z.string().optional() });
+export type Delivery = z.output<typeof deliverySchema>;
+
+const READ = { operation: 'read', on: wholeOf('fuxi') } as const;
+const ADMIN = { operation: 'admin', on: wholeOf('fuxi') } as const;
+
+export const JOB_METHODS = {
+  /** Stores a record, and has the team of a failed or late job told. The same record again changes nothing. */
+  recordJob: idempotentMethod({ request: jobRecordSchema, access: ADMIN }),
+  /** The newest run with this name that has succeeded for a date that begins so. */
+  succeededJob: idempotentMethod({
+    request: z.object({ name: z.string(), date: z.string() }),
+    response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional() }),
+    access: READ,
+  }),
+  /** Of the jobs that have ended in this time. Days are those of UTC. */
+  usage: idempotentMethod({
+    request: z.object({ by: z.array(z.enum(USAGE_KEYS)).min(1), fromMs: z.number(), untilMs: z.number() }),
+    response: z.object({ rows: z.array(usageRowSchema) }),
+    access: READ,
+  }),
+  /** Jobs that failed or were late, newest first, and messages about them that could not be sent. */
+  jobTroubles: idempotentMethod({
+    request: z.object({ sinceMs: z.number(), limit: z.int().min(1).max(1_000) }),
+    response: z.object({ jobs: z.array(troubleSchema), unsent: z.array(deliverySchema) }),
+    access: { operation: 'read', on: wholeOf('shennong') },
+  }),
+  /** Chooses who is told, and sends each of them a test message. With nobody, the group has the team of the group above it. */
+  setTeam: idempotentMethod({
+    request: z.object({ group: z.string(), team: teamSchema }),
+    response: z.object({ sent: z.array(deliverySchema) }),
+    access: ADMIN,
+  }),
+  teams: idempotentMethod({
+    response: z.object({ teams: z.array(z.object({ group: z.string(), to: z.array(z.string()) })) }),
+    access: READ,
+  }),
+};

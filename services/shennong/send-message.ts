@@ -1,0 +1,43 @@
+import { type JobMessage, slackText } from './core/job-message.ts';
+import type { Team } from './jobs-contract.ts';
+
+const SEND_MS_MAX = 20_000;
+/** The port on which mail has TLS from the start. */
+const SMTPS_PORT = 465;
+
+/** Sends one message by mail, to Slack or to a webhook. @param id the same in each try, so that a receiver can tell a repetition */
+export async function sendMessage(target: string, message: JobMessage, id: string, smtp: Team['smtp']): Promise<void> {
+  if (target.startsWith('mailto:')) return sendMail(decodeURIComponent(target.slice('mailto:'.length)), message, id, smtp);
+  const isSlack = target.startsWith('slack:');
+  const reply = await fetch(isSlack ? target.slice('slack:'.length) : target, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', 'idempotency-key': id },
+    body: JSON.stringify(isSlack ? { text: slackText(message) } : message),
+    redirect: 'manual',
+    signal: AbortSignal.timeout(SEND_MS_MAX),
+  }).catch((error: Error) => {
+    // The message of `fetch` says nothing, or has the whole address.
+    throw new Error(error.cause instanceof Error ? error.cause.message : error.name);
+  });
+  await reply.body?.cancel();
+  if (!reply.ok) throw new Error(`it answered with status ${reply.status}`);
+}
+
+async function sendMail(to: string, { subject, text }: JobMessage, id: string, smtp: Team['smtp']): Promise<void> {
+  if (!smtp) throw new Error('the team has no mail server');
+  const { createTransport } = await import('nodemailer');
+  const { hostname, port } = new URL(`smtp://${smtp.host}`);
+  const { user, password = '' } = smtp;
+  const transport = createTransport({
+    host: hostname.replace(/^\[|\]$/g, ''),
+    port: Number(port),
+    secure: Number(port) === SMTPS_PORT,
+    // A password needs TLS. Without a login, a mail server inside a network often has no certificate that could be checked.
+    ...(user === undefined ? { ignoreTLS: true } : { requireTLS: true, auth: { user, pass: password } }),
+    connectionTimeout: SEND_MS_MAX,
+    greetingTimeout: SEND_MS_MAX,
+    socketTimeout: SEND_MS_MAX,
+  });
+  const from = smtp.from ?? (user?.includes('@') ? user : `feitian@${hostname}`);
+  await transport.sendMail({ from, to, subject, text, messageId: `<${id}@feitian>` });
+}

@@ -1,0 +1,69 @@
+import type { Clock } from '../base/clock.ts';
+import { type Database, isDatabaseAway } from '../base/database.ts';
+import type { Logger } from '../base/log.ts';
+import { startLoop } from '../base/loop.ts';
+import { type Metrics, tellWhenAsked } from '../base/metrics.ts';
+import type { ServiceHandlers } from '../kuafu/contract.ts';
+import { sendMessages } from './background/send-messages.ts';
+import type { shennongService } from './contract.ts';
+import { forgetJobs, jobTroubles, recordJob, succeededJob, usage } from './job-records.ts';
+import type { JOB_METHODS, UsageRow } from './jobs-contract.ts';
+import type { SHENNONG_METRICS } from './metrics.ts';
+import { listTeams, setTeam } from './teams.ts';
+
+const DAY_MS = 86_400_000;
+/** So that a month can be compared with the same one of the year before. */
+const KEEP_MS = 400 * DAY_MS;
+const USAGE_MS = 60_000;
+
+type Handlers = Pick<ServiceHandlers<typeof shennongService>, keyof typeof JOB_METHODS>;
+
+/** Answers the calls about jobs, sends messages about them, and gives their usage to Prometheus, until the signal aborts. */
+export function serveJobs(
+  db: Database,
+  metrics: Metrics<typeof SHENNONG_METRICS>,
+  timing: { clock: Clock; log: Logger; signal: AbortSignal },
+): { handlers: Handlers; ended: Promise<unknown> } {
+  const sending = sendMessages({ db, ...timing });
+  let used: UsageRow[] = [];
+  const round = async (): Promise<void> => {
+    const nowMs = Date.now();
+    used = await usage(db, { by: ['user', 'group'], fromMs: nowMs - DAY_MS, untilMs: nowMs });
+    await forgetJobs(db, KEEP_MS);
+  };
+  const counting = startLoop({ name: 'jobs.count', intervalMs: USAGE_MS, firstMs: 0, isPassing: isDatabaseAway, ...timing, round });
+  const samples = (value: (row: UsageRow) => number) => () =>
+    used.map((row) => ({ labels: { user: row.user!, group: row.group! }, value: value(row) }));
+  const untell = [
+    tellWhenAsked(
+      metrics.usedCpu,
+      samples((row) => row.cpuSeconds),
+    ),
+    tellWhenAsked(
+      metrics.usedMemory,
+      samples((row) => row.memoryGiBSeconds * 2 ** 30),
+    ),
+    tellWhenAsked(
+      metrics.usedRead,
+      samples((row) => row.bytesRead),
+    ),
+    tellWhenAsked(
+      metrics.usedStored,
+      samples((row) => row.bytesStored),
+    ),
+  ];
+  return {
+    handlers: {
+      async recordJob(record) {
+        if (await recordJob(db, record)) sending.wake();
+        return {};
+      },
+      succeededJob: (request) => succeededJob(db, request),
+      usage: async (request) => ({ rows: await usage(db, request) }),
+      jobTroubles: (request) => jobTroubles(db, request),
+      setTeam: async (request) => ({ sent: await setTeam(db, request).finally(sending.wake) }),
+      teams: async () => ({ teams: await listTeams(db) }),
+    },
+    ended: Promise.all([sending.ended, counting.ended]).then(() => untell.map((stop) => stop())),
+  };
+}

@@ -1,0 +1,33 @@
+/** Who is told of the jobs of each quota group. */
+import { eq, sql } from 'drizzle-orm';
+import { type Database, inTransaction } from '../base/database.ts';
+import { messageOf } from '../base/errors.ts';
+import { newId } from '../base/ids.ts';
+import { shownTarget, testMessage } from './core/job-message.ts';
+import type { Delivery, Team } from './jobs-contract.ts';
+import { sendMessage } from './send-message.ts';
+import { teams } from './tables.ts';
+
+/** Messages that wait are tried again at once, unless their receiver has left the team. */
+export async function setTeam(db: Database, { group, team }: { group: string; team: Team }): Promise<Delivery[]> {
+  await inTransaction(db, async (tx) => {
+    if (team.to.length === 0) await tx.delete(teams).where(eq(teams.quotaGroup, group));
+    else await tx.insert(teams).values({ quotaGroup: group, team }).onConflictDoUpdate({ target: teams.quotaGroup, set: { team } });
+    await tx.execute(sql`delete from shennong.messages where quota_group = ${group} and not ${JSON.stringify(team.to)}::jsonb ? target`);
+    await tx.execute(sql`update shennong.messages set next_at = now() where quota_group = ${group}`);
+  });
+  return Promise.all(
+    team.to.map((target) =>
+      sendMessage(target, testMessage(group), newId(), team.smtp).then(
+        () => ({ to: shownTarget(target) }),
+        (error) => ({ to: shownTarget(target), error: messageOf(error) }),
+      ),
+    ),
+  );
+}
+
+export const listTeams = async (db: Database): Promise<{ group: string; to: string[] }[]> =>
+  (await db.select().from(teams).orderBy(teams.quotaGroup)).map(({ quotaGroup, team }) => ({
+    group: quotaGroup,
+    to: team.to.map(shownTarget),
+  }));

@@ -1,0 +1,260 @@
+import { once } from 'node:events';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { scheduleHandle } from '../../infra/temporal/job-schedules.ts';
+import { certificateFor } from '../helpers/certificate.ts';
+import { failureOf, openCluster, outputLines, progressOf, type TestCluster } from '../helpers/cluster.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { eventually } from '../helpers/eventually.ts';
+import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
+import { Page } from '../helpers/page.ts';
+import { feitian } from '../infra/feitian.ts';
+
+/** docs/schedules.md */
+let place: string;
+let test: TestCluster;
+let mail: MailServer;
+beforeAll(async () => {
+  place = await newPlace();
+  const certificate = await certificateFor('127.0.0.1');
+  await writeFile(join(place, 'mail.pem'), certificate.cert);
+  vi.stubEnv('NODE_EXTRA_CA_CERTS', join(place, 'mail.pem'));
+  mail = await startMailServer({ address: '127.0.0.1', certificate, tls: 'command', user: 'feitian', password: 'secret' });
+  await mkdir(join(place, '.feitian'));
+  test = await openCluster({ dir: join(place, '.feitian'), nodes: 2, together: false });
+});
+afterAll(async () => {
+  await test?.stop();
+  await mail?.close();
+  await clearPlaces();
+  vi.unstubAllEnvs();
+});
+
+const run = (...args: string[]) => feitian([...args, '--dir', test.dir]);
+async function ran(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await run(...args);
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
+const shell = (name: string, script: string, more = {}) => ({ name, tasks: { t: { run: { command: ['sh', '-c', script] } } }, ...more });
+async function saved(document: { name: string }): Promise<string> {
+  const file = join(place, `${document.name}.json`);
+  await writeFile(file, JSON.stringify(document));
+  return file;
+}
+const linesOf = async (name: string) => (await readFile(join(place, name), 'utf8').catch(() => '')).split('\n').slice(0, -1);
+
+it('a new cluster is well, and counts its disk once', async () => {
+  await eventually(async () => expect(await run('health')).toMatchObject({ code: 0, stdout: 'all is well\n' }));
+  const { totalBytes, nodes } = JSON.parse(await ran('fs', 'df', '--json'));
+  expect(totalBytes).toBe(nodes[0].totalBytes);
+});
+
+it('the nightly report of the manual waits for its files, and is counted', async () => {
+  const page = await Page.open('schedules.md', place);
+  const output = await page.section('A nightly report');
+  expect(output).toMatch(/nobody is told if sales fails.*sales runs next at \S+ 02:15.*it starts after pangu:/s);
+  expect(output).toContain(page.blocks('A nightly report', '').at(-1));
+  expect(await outputLines(test.pangu, '/reports/eu/2026-01-30')).toEqual(['Lyon\t15.00', 'Turin\t7.00']);
+  const user = process.env.USER || userInfo().username;
+  expect(await page.section('Usage and health')).toMatch(new RegExp(`^${user} +sales +1 +0 .*^trial +completed .* ${user} +default`, 'ms'));
+  const [used] = JSON.parse(await ran('usage', '--by', 'job', '--json'));
+  expect(used.bytesStored).toBe('Lyon\t15.00\nTurin\t7.00\n'.length);
+  expect(used.cpuSeconds).toBeGreaterThan(0);
+  expect(await ran('job', 'list', '--user', "no'body\\", '--json')).toBe('[]\n');
+  await ran('job', 'schedules', 'remove', 'sales');
+});
+
+describe('a schedule', () => {
+  const script = () => `echo {date}T{hour} $FEITIAN_PARAMETER_REGION >>${place}/nights`;
+
+  it('has one run in each night in which clocks change, with the date of that night', async () => {
+    const file = await saved(shell('night', script(), { parameters: { region: 'eu' } }));
+    await ran('job', 'schedule', file, '15 2 * * *', '--timezone', 'Europe/Berlin', '--set', 'region=us');
+    await ran('job', 'schedules', 'pause', 'night');
+    const year = new Date().getUTCFullYear() - 1;
+    const nights = [2, 9].map((month) => Date.UTC(year, month, 31 - new Date(Date.UTC(year, month, 31)).getUTCDay()));
+    const around = (ms: number) => ({ start: new Date(ms - 6 * 3_600_000), end: new Date(ms + 30 * 3_600_000), overlap: 'BUFFER_ALL' });
+    await scheduleHandle(test.temporal, 'night').backfill(nights.map(around));
+    const day = (ms: number) => new Date(ms).toISOString().slice(0, 10);
+    const expected = nights.flatMap((ms) => [`${day(ms)}T03 us`, `${day(ms + 86_400_000)}T02 us`]);
+    await eventually(async () => expect((await linesOf('nights')).sort()).toEqual(expected));
+    await eventually(async () =>
+      expect(await ran('job', 'schedules')).toMatch(/^night +15 2 \* \* \* +Europe\/Berlin +paused .* completed$/m),
+    );
+  });
+
+  it('stays paused when it is changed, and runs on request', async () => {
+    const file = await saved(shell('night', `echo changed >${place}/nights`, { schedule: { cron: '@yearly' } }));
+    expect(await ran('job', 'apply', file)).toMatch(/^night is paused/);
+    expect(await ran('job', 'schedules', 'run', 'night', '--wait')).toMatch(/phase +done/);
+    expect(await linesOf('nights')).toEqual(['changed']);
+    expect(await ran('job', 'schedules', 'resume', 'night')).toMatch(/runs next at \d+-01-01 00:00/);
+    await ran('job', 'schedules', 'remove', 'night');
+    expect(await run('job', 'schedules', 'run', 'night')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('there is no schedule'),
+    });
+  });
+
+  it('is filled back for 30 days in order, three at a time, past a day that fails', async () => {
+    await ran('job', 'schedule', await saved(shell('fill', 'test {date} != 2026-01-07 || { echo no data >&2; exit 1; }')), '15 2 1-30 1 *');
+    const ended = await run(
+      'job',
+      'schedules',
+      'backfill',
+      'fill',
+      '--from',
+      '2026-01-01',
+      '--to',
+      '2026-01-30',
+      '--at-once',
+      '3',
+      '--wait',
+    );
+    expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining('1 of 30 jobs did not succeed: fill-2026-01-07T02:15') });
+    const { events } = await test.temporal.workflow.getHandle(ended.stdout.split('\n')[0]).fetchHistory();
+    const started = [];
+    const atOnce = [0];
+    for (const event of events) {
+      const id = event.startChildWorkflowExecutionInitiatedEventAttributes?.workflowId;
+      if (id) started.push(id);
+      const isEnd = event.childWorkflowExecutionCompletedEventAttributes ?? event.childWorkflowExecutionFailedEventAttributes;
+      atOnce.push(atOnce.at(-1) + (id ? 1 : isEnd ? -1 : 0));
+    }
+    expect(started).toEqual(Array.from({ length: 30 }, (_, i) => `fill-2026-01-${String(i + 1).padStart(2, '0')}T02:15`));
+    expect(Math.max(...atOnce)).toBe(3);
+    await ran('job', 'schedules', 'remove', 'fill');
+    expect(await run('health')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/^the job fill-2026-01-07T02:15 has failed; see: .*\n$/),
+    });
+  });
+});
+
+it('a job starts after another has succeeded for its date, or gives up', async () => {
+  const after = (timeout: string, date: string) => shell('second', 'true', { date, after: { jobs: ['first@{date-1d}'], timeout } });
+  const [waiting, inVain] = [await test.submit(after('1h', '2026-02-02')), await test.submit(after('6s', '2026-02-03'))];
+  expect(await run('job', 'status', waiting.workflowId, '--check')).toMatchObject({
+    code: 4,
+    stdout: expect.stringContaining('after    the job first of 2026-02-01'),
+  });
+  await test.submit(shell('first', 'true', { date: '2026-02-01T23:00' }), 'first');
+  await waiting.result();
+  expect(await progressOf(waiting)).toMatchObject({ after: [{ workflowId: 'first' }] });
+  expect(await failureOf(inVain)).toMatchObject({
+    type: 'TimedOut',
+    message: expect.stringContaining('waits for the job first of 2026-02-02'),
+  });
+  expect((await run('job', 'status', inVain.workflowId, '--check')).code).toBe(3);
+});
+
+it('a retry notices a mended script, and keeps the date', async () => {
+  const script = join(place, 'work.sh');
+  await writeFile(script, 'echo a bug >&2; exit 3');
+  const file = await saved({ name: 'mend', tasks: { t: { run: { command: ['sh', 'work.sh', '{date}'] } } } });
+  const failing = { code: 1, stderr: expect.stringMatching(/failed twice in the same way.*a bug/s) };
+  expect(await run('job', 'submit', file, '--id', 'mend', '--date', '2026-02-01', '--wait')).toMatchObject(failing);
+  expect(await run('job', 'retry', 'mend', '--wait')).toMatchObject(failing);
+  await writeFile(script, `echo mended $1 >>${place}/mended`);
+  expect(await run('job', 'retry', 'mend')).toMatchObject({ code: 2, stderr: expect.stringContaining('--program new') });
+  expect(await run('job', 'retry', 'mend', '--program', 'old', '--wait')).toMatchObject(failing);
+  await ran('job', 'retry', 'mend', '--program', 'new', '--wait');
+  await writeFile(script, `echo again $1 >>${place}/mended`);
+  await ran('job', 'run-again', 'mend', '--wait');
+  expect(await linesOf('mended')).toEqual(['mended 2026-02-01', 'again 2026-02-01']);
+  expect(await ran('events')).toMatch(/ mend +failed, done since .*a bug/);
+});
+
+it('only a key with a right to the group steers the job of another user', async () => {
+  for (const name of ['guest', 'ann']) await ran('key', 'create', name);
+  await ran('key', 'grant', 'guest', 'nuwa://local/services:read');
+  await ran('key', 'grant', 'ann', 'fuxi://local/quota/research:run');
+  const as = (name: string, ...args: string[]) =>
+    feitian(['job', ...args, '--dir', test.dir], { FEITIAN_IDENTITY: join(test.dir, 'keys', 'users', `${name}.pem`) });
+  const waits = { after: { files: ['pangu://local/never'] }, quotaGroup: 'research' };
+  await test.submit(shell('theirs', 'true', { ...waits, user: '=admin' }), 'theirs');
+  for (const verb of ['cancel', 'pause'])
+    expect(await as('guest', verb, 'theirs')).toMatchObject({ code: 1, stderr: expect.stringContaining('PermissionDenied') });
+  expect((await as('ann', 'cancel', 'theirs', '--wait')).code).toBe(0);
+  await as('guest', 'submit', await saved(shell('own', 'true', waits)), '--id', 'own');
+  expect((await as('guest', 'cancel', 'own', '--wait')).code).toBe(0);
+  expect(await ran('usage', '--by', 'user,group', '--csv')).toMatch(/^'=admin,research,1,0,.*^guest,research,1,0,/ms);
+});
+
+describe('the team', () => {
+  const about = (name: string) => mail.mails.filter((text) => text.includes(`Subject: Feitian: the job ${name} `));
+  const failing = (name: string) => shell(name, 'echo the last line >&2; exit 3');
+  beforeAll(async () => {
+    await writeFile(join(place, 'password'), 'secret\n');
+    const smtp = ['--smtp', `smtp://feitian@127.0.0.1:${mail.port}`, '--smtp-password-file', join(place, 'password')];
+    await ran('job', 'notify', 'mailto:data@example.org', ...smtp);
+  });
+
+  it('gets one mail for each failure, also if the worker or Shennong is killed then', async () => {
+    expect(mail.mails).toHaveLength(1);
+    const first = await test.submit(failing('first-kill'));
+    await eventually(async () => expect((await progressOf(first)).phase).toBe('failed'));
+    await test.cluster.kill('worker');
+    await failureOf(first);
+
+    // The worker has given the record, and dies while its last step waits for Pangu.
+    const gate = join(place, 'gate');
+    const second = await test.submit(shell('second-kill', `touch ${gate}.1; until test -e ${gate}.2; do sleep 0.1; done; exit 3`, {}));
+    await eventually(() => readFile(`${gate}.1`));
+    const { pid } = (await test.cluster.status()).processes.find(({ role }) => role === 'pangu-master');
+    process.kill(pid, 'SIGSTOP');
+    try {
+      await writeFile(`${gate}.2`, '');
+      await eventually(() => expect(about('second-kill')).toHaveLength(1));
+      await test.cluster.kill('worker');
+    } finally {
+      process.kill(pid, 'SIGCONT');
+    }
+    await failureOf(second);
+
+    const shennong = (await test.cluster.status()).processes.find(({ role }) => role === 'shennong');
+    process.kill(shennong.pid, 'SIGSTOP');
+    await failureOf(await test.submit(failing('unheard'))).finally(() => test.cluster.kill('shennong'));
+    await eventually(() => expect(about('unheard')).toHaveLength(1));
+    expect([about('first-kill').length, about('second-kill').length, mail.mails.length]).toEqual([1, 1, 4]);
+    expect(about('unheard')[0].replaceAll('=\n', '')).toMatch(/exit code 3: the last line.*web +http.*\/workflows\/unheard/s);
+  });
+
+  it('of the nearest group hears once of a late job, when its webhook works again', async () => {
+    const told = [];
+    let status = 200;
+    const hook = createServer(async (request, response) => {
+      const { job } = await json(request);
+      if (job && status === 200) told.push(job);
+      response.writeHead(status).end();
+    }).listen(0, '127.0.0.1');
+    await once(hook, 'listening');
+    await ran('job', 'notify', `http://127.0.0.1:${hook.address().port}/key`, '--group', 'research');
+    status = 503;
+    const group = { quotaGroup: 'research/search' };
+    await (await test.submit(shell('in-time', 'true', { ...group, due: '1h' }))).result();
+    const late = await test.submit(shell('slow', 'true', { ...group, due: '1s', after: { files: ['pangu://local/late'] } }), 'slow');
+    await eventually(async () => expect((await run('health', '--all')).stdout).toMatch(/can't be sent: .* 503.*the job slow is late/s));
+    status = 200;
+    await eventually(() => expect(told).toMatchObject([{ name: 'slow', outcome: 'late' }]));
+    await test.pangu.writeFile('/late', '');
+    await late.result();
+    expect(
+      await test.temporal.workflow.count("WorkflowType = 'fuxiReport' AND WorkflowId STARTS_WITH 'in-time' AND CloseTime IS NULL"),
+    ).toMatchObject({ count: 0 });
+    expect([told.length, about('slow').length]).toEqual([1, 0]);
+    hook.close();
+  });
+});
+
+it('`down` says which jobs run', async () => {
+  await test.submit(shell('open', 'true', { after: { files: ['pangu://local/never'] } }), 'open');
+  await eventually(async () => expect(await ran('job', 'list', '--limit', '1')).toMatch(/^open +running/m));
+  expect(await run('down')).toMatchObject({ code: 0, stderr: expect.stringMatching(/these jobs run, .*: open\n/) });
+  expect((await run('health')).code).toBe(1);
+});

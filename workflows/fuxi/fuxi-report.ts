@@ -1,0 +1,24 @@
+/**
+ * Gives Shennong the record of a job, apart from the job itself. A job with `due` starts one that waits until then, and is cancelled if the job ends before. A job
+ * that ends while Shennong is down leaves one that goes on trying.
+ */
+import { CancellationScope, isCancellation, proxyActivities, sleep } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
+
+const { recordJob } = proxyActivities<Activities>({
+  startToCloseTimeout: '20 seconds',
+  scheduleToCloseTimeout: '7 days',
+  retry: { initialInterval: '1 second', maximumInterval: '30 seconds' },
+});
+
+export async function fuxiReport(record: JobRecord): Promise<void> {
+  try {
+    if (record.atMs > Date.now()) await sleep(record.atMs - Date.now(), { summary: 'until the job is due' });
+  } catch (error) {
+    if (isCancellation(error)) return;
+    throw error;
+  }
+  // A job that ends now was late all the same.
+  await CancellationScope.nonCancellable(() => recordJob.executeWithOptions({ summary: `${record.name} is ${record.outcome}` }, [record]));
+}

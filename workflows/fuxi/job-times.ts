@@ -1,0 +1,82 @@
+/** What a job does about time: it takes its date from its schedule, waits for other jobs and files, and has someone watch whether it is late. */
+import { defineSearchAttributeKey } from '@temporalio/common';
+import {
+  ApplicationFailure,
+  isCancellation,
+  ParentClosePolicy,
+  proxyActivities,
+  startChild,
+  TimeoutFailure,
+  workflowInfo,
+} from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import type { EarlierRun } from '../../services/fuxi/contract.ts';
+import type { Job } from '../../services/fuxi/core/document.ts';
+import { dateOf, dueMsOf } from '../../services/fuxi/core/job-dates.ts';
+import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
+import { rootOf } from '../root-of.ts';
+import { fuxiReport } from './fuxi-report.ts';
+
+/** Temporal sets it for workflows that a schedule starts, also for those that it catches up on. */
+const SCHEDULED = defineSearchAttributeKey('TemporalScheduledStartTime', 'DATETIME');
+
+/** When this job was to start. */
+export function plannedStartMs(): number {
+  const { typedSearchAttributes, startTime } = workflowInfo();
+  return (typedSearchAttributes.get(SCHEDULED) ?? startTime).getTime();
+}
+
+/** Failures: TimedOut, and those of `checkAfter`. */
+export async function waitForOthers(job: Job): Promise<EarlierRun[]> {
+  const { timeoutMs } = job.after!;
+  const { checkAfter } = proxyActivities<Activities>({
+    startToCloseTimeout: '1 minute',
+    scheduleToCloseTimeout: timeoutMs,
+    retry: { initialInterval: '1 second', maximumInterval: '15 seconds' },
+  });
+  try {
+    return await checkAfter.executeWithOptions({ summary: 'wait for other jobs and files' }, [job]);
+  } catch (error) {
+    const root = rootOf(error);
+    if (isCancellation(error) || (root instanceof ApplicationFailure && root.nonRetryable)) throw error;
+    const isWaiting = root instanceof ApplicationFailure && root.type === 'Waiting';
+    const reason = isWaiting
+      ? `it still waits for ${root.message}`
+      : `it can't tell whether it may start${root instanceof TimeoutFailure ? '' : `: ${root.message}`}`;
+    throw ApplicationFailure.create({
+      nonRetryable: true,
+      type: 'TimedOut',
+      message: `the job did not start: after ${timeoutMs / 1_000} s, ${reason}`,
+    });
+  }
+}
+
+export function recordOf({ name, user, quotaGroup, date }: Job, more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>): JobRecord {
+  const { workflowId, runId, parent, startTime } = workflowInfo();
+  const isDated = date !== undefined;
+  // The jobs of a backfill have dates, and are no steps of it.
+  const isStep = parent !== undefined && !isDated;
+  return { workflowId, runId, name, user, quotaGroup, date: date ?? dateOf(startTime.getTime()), isDated, isStep, reason: '', ...more };
+}
+
+/** Has the team told if the job has not ended when it is due. */
+export async function watchDue(job: Job): Promise<void> {
+  const { at, timezone } = job.due!;
+  // A job that starts again by itself is late only once.
+  const { firstExecutionRunId: runId } = workflowInfo();
+  await startReport(
+    recordOf(job, { outcome: 'late', atMs: dueMsOf(at, timezone, plannedStartMs()), runId }),
+    ParentClosePolicy.REQUEST_CANCEL,
+  );
+}
+
+export async function startReport(record: JobRecord, parentClosePolicy: ParentClosePolicy): Promise<void> {
+  const { workflowId, runId } = workflowInfo();
+  const staticSummary = record.outcome === 'late' ? 'tell the team if the job is late' : 'give the record of the job to Shennong';
+  await startChild(fuxiReport, {
+    workflowId: `${workflowId}/${record.outcome}.${runId.slice(-8)}`,
+    args: [record],
+    parentClosePolicy,
+    staticSummary,
+  });
+}
