@@ -6,6 +6,7 @@ CREATE TABLE "shennong"."jobs" (
 	"user" text NOT NULL,
 	"quota_group" text NOT NULL,
 	"date" text NOT NULL,
+	"parameters" jsonb NOT NULL,
 	"is_dated" boolean NOT NULL,
 	"at" timestamp with time zone NOT NULL,
 	"reason" text NOT NULL,

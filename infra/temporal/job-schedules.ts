@@ -1,5 +1,6 @@
 /** Jobs that run at certain times, as Temporal Schedules. There is one for each name of a job. */
 import type { Client, ScheduleDescription, ScheduleHandle, ScheduleOptions } from '@temporalio/client';
+import { msToTs, tsToMs } from '@temporalio/common';
 import { type Cron, parseCron } from '../../services/base/cron.ts';
 import { cronCalendars } from '../../services/base/cron-calendars.ts';
 import { parseMs } from '../../services/base/units.ts';
@@ -18,8 +19,14 @@ export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): 
 /** @param document valid, and with a schedule */
 export const cronOf = ({ schedule, timezone = 'UTC' }: Fields): Cron => ({
   ...parseCron(scheduleSchema.parse(schedule).cron),
-  timeZone: timezone as string,
+  timeZone: withCapitals(timezone as string),
 });
+
+/** Temporal knows Europe/Berlin, but not europe/berlin. */
+function withCapitals(timeZone: string): string {
+  const known = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
+  return known.toLowerCase() === timeZone.toLowerCase() ? known : timeZone;
+}
 
 export function scheduleOptions(document: Fields, memo: Fields = {}): ScheduleOptions {
   const name = document.name as string;
@@ -66,6 +73,24 @@ export async function findSchedule(client: Pick<Client, 'schedule'>, name: strin
     if ((error as Error).name !== 'ScheduleNotFoundError') throw error;
     return undefined;
   }
+}
+
+/** Temporal remembers so many runs of a schedule. */
+const RECENT_MAX = 10;
+
+/** The times within this span at which no run has started, as far as Temporal remembers. */
+export async function timesWithoutRun(client: Client, { described }: JobSchedule, fromMs: number, untilMs: number): Promise<number[]> {
+  const { recentActions, lastUpdatedAt, createdAt } = described.info;
+  const knownMs = recentActions.length < RECENT_MAX ? 0 : recentActions[0]!.takenAt.getTime();
+  const startMs = Math.max(fromMs, knownMs, (lastUpdatedAt ?? createdAt).getTime());
+  if (startMs >= untilMs) return [];
+  const { startTime: times } = await client.workflowService.listScheduleMatchingTimes({
+    namespace: client.options.namespace,
+    scheduleId: described.scheduleId,
+    startTime: msToTs(startMs),
+    endTime: msToTs(untilMs),
+  });
+  return times.map((time) => tsToMs(time)).filter((ms) => !recentActions.some(({ scheduledAt }) => scheduledAt.getTime() === ms));
 }
 
 export const hasSchedule = (client: Client, name: string): Promise<boolean> => findSchedule(client, name).then(Boolean, () => false);

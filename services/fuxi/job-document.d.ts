@@ -22,7 +22,7 @@ export interface JobDocument {
   /** For `{date}`, such as `2026-01-31` or `2026-01-31T02:15`. @default the time of its schedule, or else of its start */
   date?: string;
   /** Values for `{name}` in paths, commands and queries. Null: it must be set. */
-  parameters?: Record<string, string | number | null>;
+  parameters?: Record<string, string | null>;
   /** It starts when these jobs have succeeded for the same day, and these files are there. @default { timeout: '12h' } */
   after?: { jobs?: string[]; files?: string[]; timeout?: string };
   /** Its team is told if it is not done by then: a time of day such as `06:00`, or a time after its start such as `3h`. */

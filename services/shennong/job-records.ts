@@ -17,6 +17,7 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
     ...given,
     user: storable(given.user),
     quotaGroup: storable(given.quotaGroup),
+    parameters: Object.fromEntries(Object.entries(given.parameters).map(([name, value]) => [name, storable(value)])),
     reason: storable(given.reason.slice(0, REASON_LENGTH_MAX)),
   };
   const { atMs, usage, ...fields } = record;
@@ -40,13 +41,16 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
   });
 }
 
-export async function succeededJob(db: Database, { name, date }: { name: string; date: string }) {
-  const [run] = await rows<{ workflowId: string; runId: string }>(
+export async function succeededJob(db: Database, { name, date, parameters }: Pick<JobRecord, 'name' | 'date' | 'parameters'>) {
+  // If its parameters are the same with ours laid over them as under them, those that both have agree.
+  const ours = sql`${JSON.stringify(parameters)}::text::jsonb`;
+  const [last] = await rows<Pick<JobRecord, 'workflowId' | 'runId' | 'outcome'>>(
     db,
-    sql`select workflow_id as "workflowId", run_id as "runId" from shennong.jobs
-      where name = ${name} and outcome = 'done' and starts_with(date, ${date}) order by at desc limit 1`,
+    sql`select workflow_id as "workflowId", run_id as "runId", outcome from shennong.jobs
+      where name = ${name} and outcome in ('done', 'failed') and starts_with(date, ${date}) and parameters || ${ours} = ${ours} || parameters
+      order by date desc, outcome = 'done' desc, at desc limit 1`,
   );
-  return run ? { run } : {};
+  return last?.outcome === 'done' ? { run: { workflowId: last.workflowId, runId: last.runId } } : {};
 }
 
 const KEYS: Readonly<Record<UsageKey, string>> = {
@@ -77,7 +81,7 @@ export async function jobTroubles(db: Database, { sinceMs, limit }: { sinceMs: n
     db,
     sql`select workflow_id as "workflowId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
         exists (select from shennong.jobs later where later.name = j.name and later.at > j.at and later.outcome = 'done'
-          and (not j.is_dated or later.date = j.date)) as "isMended"
+          and later.parameters = j.parameters and (not j.is_dated or later.date = j.date)) as "isMended"
       from shennong.jobs j where outcome in ('failed', 'late') and not is_step and at >= to_timestamp(${sinceMs / 1_000}) order by at desc limit ${limit}`,
   );
   const failed = await rows<Required<Delivery>>(

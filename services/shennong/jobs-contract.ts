@@ -8,6 +8,8 @@ export const JOB_OUTCOMES = ['done', 'failed', 'cancelled', 'late'] as const;
 
 const usageSchema = z.object({ cpuSeconds: z.number(), memoryGiBSeconds: z.number(), bytesRead: z.number(), bytesStored: z.number() });
 
+const parametersSchema = z.record(z.string(), z.string()).default({});
+
 export const jobRecordSchema = z.object({
   workflowId: z.string(),
   runId: z.string(),
@@ -16,6 +18,7 @@ export const jobRecordSchema = z.object({
   quotaGroup: z.string(),
   /** The local time for which it ran. Of a job without dates: its start in UTC. */
   date: z.string(),
+  parameters: parametersSchema,
   isDated: z.boolean(),
   outcome: z.enum(JOB_OUTCOMES),
   /** When it ended, or was due. */
@@ -50,7 +53,7 @@ const usageRowSchema = usageSchema.extend({
 export type UsageRow = z.output<typeof usageRowSchema>;
 
 const troubleSchema = jobRecordSchema.pick({ workflowId: true, outcome: true, atMs: true, reason: true }).extend({
-  /** The same job has succeeded since. */
+  /** The same job has succeeded since, with the same date and parameters. */
   isMended: z.boolean(),
 });
 export type JobTrouble = z.output<typeof troubleSchema>;
@@ -65,9 +68,9 @@ const ADMIN = { operation: 'admin', on: wholeOf('fuxi') } as const;
 export const JOB_METHODS = {
   /** Stores a record, and has the team of a failed or late job told. The same record again changes nothing. */
   recordJob: idempotentMethod({ request: jobRecordSchema, access: ADMIN }),
-  /** The newest run with this name that has succeeded for a date that begins so. */
+  /** A run that has succeeded, for the latest date that begins so and for which any run has ended. Runs with other values of these parameters don't count. */
   succeededJob: idempotentMethod({
-    request: z.object({ name: z.string(), date: z.string() }),
+    request: z.object({ name: z.string(), date: z.string(), parameters: parametersSchema }),
     response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional() }),
     access: READ,
   }),

@@ -14,7 +14,7 @@ import { listTeams, setTeam } from './teams.ts';
 const DAY_MS = 86_400_000;
 /** So that a month can be compared with the same one of the year before. */
 const KEEP_MS = 400 * DAY_MS;
-const USAGE_MS = 60_000;
+const USAGE_MS = 15_000;
 
 type Handlers = Pick<ServiceHandlers<typeof shennongService>, keyof typeof JOB_METHODS>;
 

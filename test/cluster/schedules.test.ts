@@ -1,11 +1,13 @@
 import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { scheduleHandle } from '../../infra/temporal/job-schedules.ts';
+import { scheduleHandle, scheduleOptions } from '../../infra/temporal/job-schedules.ts';
+import type { UsageRow } from '../../services/shennong/jobs-contract.ts';
 import { certificateFor } from '../helpers/certificate.ts';
 import { failureOf, openCluster, outputLines, progressOf, type TestCluster } from '../helpers/cluster.ts';
 import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
@@ -41,7 +43,7 @@ async function ran(...args: string[]): Promise<string> {
   return stdout;
 }
 const shell = (name: string, script: string, more = {}) => ({ name, tasks: { t: { run: { command: ['sh', '-c', script] } } }, ...more });
-async function saved(document: { name: string }): Promise<string> {
+async function saved(document: { name: string; tasks: object }): Promise<string> {
   const file = join(place, `${document.name}.json`);
   await writeFile(file, JSON.stringify(document));
   return file;
@@ -78,7 +80,11 @@ describe('a schedule', () => {
     await ran('job', 'schedules', 'pause', 'night');
     const year = new Date().getUTCFullYear() - 1;
     const nights = [2, 9].map((month) => Date.UTC(year, month, 31 - new Date(Date.UTC(year, month, 31)).getUTCDay()));
-    const around = (ms: number) => ({ start: new Date(ms - 6 * 3_600_000), end: new Date(ms + 30 * 3_600_000), overlap: 'BUFFER_ALL' });
+    const around = (ms: number) => ({
+      start: new Date(ms - 6 * 3_600_000),
+      end: new Date(ms + 30 * 3_600_000),
+      overlap: 'BUFFER_ALL' as const,
+    });
     await scheduleHandle(test.temporal, 'night').backfill(nights.map(around));
     const day = (ms: number) => new Date(ms).toISOString().slice(0, 10);
     const expected = nights.flatMap((ms) => [`${day(ms)}T03 us`, `${day(ms + 86_400_000)}T02 us`]);
@@ -117,14 +123,14 @@ describe('a schedule', () => {
       '--wait',
     );
     expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining('1 of 30 jobs did not succeed: fill-2026-01-07T02:15') });
-    const { events } = await test.temporal.workflow.getHandle(ended.stdout.split('\n')[0]).fetchHistory();
+    const { events } = await test.temporal.workflow.getHandle(ended.stdout.split('\n')[0]!).fetchHistory();
     const started = [];
     const atOnce = [0];
-    for (const event of events) {
+    for (const event of events!) {
       const id = event.startChildWorkflowExecutionInitiatedEventAttributes?.workflowId;
       if (id) started.push(id);
       const isEnd = event.childWorkflowExecutionCompletedEventAttributes ?? event.childWorkflowExecutionFailedEventAttributes;
-      atOnce.push(atOnce.at(-1) + (id ? 1 : isEnd ? -1 : 0));
+      atOnce.push(atOnce.at(-1)! + (id ? 1 : isEnd ? -1 : 0));
     }
     expect(started).toEqual(Array.from({ length: 30 }, (_, i) => `fill-2026-01-${String(i + 1).padStart(2, '0')}T02:15`));
     expect(Math.max(...atOnce)).toBe(3);
@@ -153,17 +159,53 @@ it('a job starts after another has succeeded for its date, or gives up', async (
   expect((await run('job', 'status', inVain.workflowId, '--check')).code).toBe(3);
 });
 
+it('a success with other parameters, or for an earlier hour, neither starts a job nor mends a failure', async () => {
+  const region = (value: string, date: string) => shell('region', 'test {region}{hour} != us02', { date, parameters: { region: value } });
+  await failureOf(await test.submit(region('us', '2026-03-01T02:00'), 'region-us'));
+  for (const document of [region('eu', '2026-03-01T02:00'), region('us', '2026-03-01T01:00')]) await (await test.submit(document)).result();
+  const after = (value: string) =>
+    test.submit(shell('next', 'true', { date: '2026-03-01', parameters: { region: value }, after: { jobs: ['region'], timeout: '4s' } }));
+  await (await after('eu')).result();
+  expect((await failureOf(await after('us'))).message).toContain('waits for the job region of 2026-03-01 (region=us)');
+  expect((await run('health', '--all')).stdout).toContain('the job region-us has failed');
+});
+
+it('a job that runs into its timeout has used its processor', async () => {
+  await failureOf(await test.submit(shell('endless', 'sleep 100', { timeout: '3s' })));
+  const { cpuSeconds } = JSON.parse(await ran('usage', '--by', 'job', '--json')).find((row: UsageRow) => row.job === 'endless');
+  expect(cpuSeconds).toBeGreaterThan(1);
+});
+
+it('`health` names a run that a schedule has left out, and a task that fits on no node', async () => {
+  const options = scheduleOptions({
+    name: 'stuck',
+    schedule: { cron: '@daily', overlap: 'skip' },
+    tasks: { t: { run: { command: ['true'] }, resources: { cpu: 500 } } },
+  });
+  const schedule = await test.temporal.schedule.create({ ...options, spec: { intervals: [{ every: '1s' }] } });
+  await eventually(async () => expect((await run('health', '--all')).stdout).toMatch(/can never start.*stuck has not started its run of/s));
+  expect(await ran('job', 'schedules')).toMatch(/stuck has left out \d+ runs because the one before had not ended/);
+  const { workflow } = (await schedule.describe()).info.runningActions[0]!;
+  await schedule.delete();
+  await ran('job', 'cancel', workflow.workflowId, '--wait');
+});
+
 it('a retry notices a mended script, and keeps the date', async () => {
   const script = join(place, 'work.sh');
-  await writeFile(script, 'echo a bug >&2; exit 3');
+  await writeFile(script, 'echo a bug in $PWD/work.sh >&2; exit 3');
   const file = await saved({ name: 'mend', tasks: { t: { run: { command: ['sh', 'work.sh', '{date}'] } } } });
+  await ran('job', 'schedule', file, '0 0 29 2 *');
   const failing = { code: 1, stderr: expect.stringMatching(/failed twice in the same way.*a bug/s) };
   expect(await run('job', 'submit', file, '--id', 'mend', '--date', '2026-02-01', '--wait')).toMatchObject(failing);
   expect(await run('job', 'retry', 'mend', '--wait')).toMatchObject(failing);
   await writeFile(script, `echo mended $1 >>${place}/mended`);
   expect(await run('job', 'retry', 'mend')).toMatchObject({ code: 2, stderr: expect.stringContaining('--program new') });
   expect(await run('job', 'retry', 'mend', '--program', 'old', '--wait')).toMatchObject(failing);
-  await ran('job', 'retry', 'mend', '--program', 'new', '--wait');
+  expect(await run('job', 'retry', 'mend', '--program', 'new', '--wait')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('the schedule of mend still has other programs'),
+  });
+  await ran('job', 'schedules', 'remove', 'mend');
   await writeFile(script, `echo again $1 >>${place}/mended`);
   await ran('job', 'run-again', 'mend', '--wait');
   expect(await linesOf('mended')).toEqual(['mended 2026-02-01', 'again 2026-02-01']);
@@ -188,6 +230,7 @@ it('only a key with a right to the group steers the job of another user', async 
 
 describe('the team', () => {
   const about = (name: string) => mail.mails.filter((text) => text.includes(`Subject: Feitian: the job ${name} `));
+  const pidOf = async (name: string) => (await test.cluster.status()).processes.find(({ role }) => role === name)!.pid!;
   const failing = (name: string) => shell(name, 'echo the last line >&2; exit 3');
   beforeAll(async () => {
     await writeFile(join(place, 'password'), 'secret\n');
@@ -206,7 +249,7 @@ describe('the team', () => {
     const gate = join(place, 'gate');
     const second = await test.submit(shell('second-kill', `touch ${gate}.1; until test -e ${gate}.2; do sleep 0.1; done; exit 3`, {}));
     await eventually(() => readFile(`${gate}.1`));
-    const { pid } = (await test.cluster.status()).processes.find(({ role }) => role === 'pangu-master');
+    const pid = await pidOf('pangu-master');
     process.kill(pid, 'SIGSTOP');
     try {
       await writeFile(`${gate}.2`, '');
@@ -217,29 +260,30 @@ describe('the team', () => {
     }
     await failureOf(second);
 
-    const shennong = (await test.cluster.status()).processes.find(({ role }) => role === 'shennong');
-    process.kill(shennong.pid, 'SIGSTOP');
-    await failureOf(await test.submit(failing('unheard'))).finally(() => test.cluster.kill('shennong'));
+    process.kill(await pidOf('shennong'), 'SIGSTOP');
+    await failureOf(await test.submit(failing('unheard'), 'unheard')).finally(() => test.cluster.kill('shennong'));
     await eventually(() => expect(about('unheard')).toHaveLength(1));
     expect([about('first-kill').length, about('second-kill').length, mail.mails.length]).toEqual([1, 1, 4]);
-    expect(about('unheard')[0].replaceAll('=\n', '')).toMatch(/exit code 3: the last line.*web +http.*\/workflows\/unheard/s);
+    expect(about('unheard')[0]!.replaceAll('=\n', '')).toMatch(/exit code 3: the last line.*web +http.*\/workflows\/unheard/s);
   });
 
   it('of the nearest group hears once of a late job, when its webhook works again', async () => {
-    const told = [];
+    const told: object[] = [];
     let status = 200;
     const hook = createServer(async (request, response) => {
-      const { job } = await json(request);
+      const { job } = (await json(request)) as { job?: object };
       if (job && status === 200) told.push(job);
       response.writeHead(status).end();
     }).listen(0, '127.0.0.1');
     await once(hook, 'listening');
-    await ran('job', 'notify', `http://127.0.0.1:${hook.address().port}/key`, '--group', 'research');
+    await ran('job', 'notify', `http://127.0.0.1:${(hook.address() as AddressInfo).port}/key`, '--group', 'research');
     status = 503;
     const group = { quotaGroup: 'research/search' };
     await (await test.submit(shell('in-time', 'true', { ...group, due: '1h' }))).result();
     const late = await test.submit(shell('slow', 'true', { ...group, due: '1s', after: { files: ['pangu://local/late'] } }), 'slow');
-    await eventually(async () => expect((await run('health', '--all')).stdout).toMatch(/can't be sent: .* 503.*the job slow is late/s));
+    await eventually(async () =>
+      expect((await run('health', '--all')).stdout).toMatch(/can't be sent: .* 503.*the job slow was not done in time/s),
+    );
     status = 200;
     await eventually(() => expect(told).toMatchObject([{ name: 'slow', outcome: 'late' }]));
     await test.pangu.writeFile('/late', '');

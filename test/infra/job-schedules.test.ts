@@ -12,9 +12,9 @@ import { eventually } from '../helpers/eventually.ts';
 test('after an outage, a schedule catches up as far as its document says', { timeout: 90_000 }, async () => {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-schedules-'));
   onTestFinished(() => rm(directory, { recursive: true }));
-  const executable = { type: 'existing-path', path: (await ensureTemporalCli()).path };
+  const executable = { type: 'existing-path' as const, path: (await ensureTemporalCli()).path };
   const start = () => TestWorkflowEnvironment.createLocal({ server: { executable, dbFilename: join(directory, 'temporal.db') } });
-  const infoOf = async ({ client }, name) => (await scheduleHandle(client, name).describe()).info;
+  const infoOf = async ({ client }: TestWorkflowEnvironment, name: string) => (await scheduleHandle(client, name).describe()).info;
 
   const before = await start();
   for (const [name, rule] of Object.entries({ all: {}, recent: { catchUp: '10s' } })) {
@@ -29,12 +29,12 @@ test('after an outage, a schedule catches up as far as its document says', { tim
   onTestFinished(() => after.teardown());
 
   await eventually(async () => {
-    const times = [];
+    const times: number[] = [];
     for await (const { workflowId } of after.client.workflow.list({ query: "WorkflowId STARTS_WITH 'all-'" }))
       times.push(Date.parse(workflowId.slice('all-'.length)));
     times.sort();
     expect(times.at(-1)).toBeGreaterThan(upAtMs);
-    expect(times).toEqual(times.map((_, i) => times[0] + 2_000 * i));
+    expect(times).toEqual(times.map((_, i) => times[0]! + 2_000 * i));
     expect((await infoOf(after, 'recent')).numActionsMissedCatchupWindow).toBeGreaterThan(0);
   });
   expect((await infoOf(after, 'all')).numActionsMissedCatchupWindow).toBe(0);

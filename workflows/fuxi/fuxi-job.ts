@@ -98,7 +98,7 @@ export async function fuxiJob(given: unknown, steered?: Steered): Promise<JobRes
   setHandler(planQuery, () => run.state.plan ?? null, { description: DESCRIPTIONS.plan });
   setHandler(whyQuery, () => run.state.decisions, { description: DESCRIPTIONS.why });
   setHandler(taskProgressSignal, ({ task, shard, progress, decisions }) => {
-    run.state.report(task, shard, progress, decisions);
+    run.state.report(task, shard, progress, decisions, Date.now());
     run.show();
   });
   setHandler(shuffleLostSignal, (lost) => run.shuffleLost(lost));
@@ -389,13 +389,13 @@ class JobRun {
     try {
       const name = `${task.name}${suffix}`;
       const result = await (this.#hasTasksInJob ? this.#runInJob(name, input) : this.#runAsChild(name, input));
-      this.state.report(task.name, shard, result.progress, result.decisions);
+      this.state.report(task.name, shard, result.progress, result.decisions, Date.now());
       return result;
     } catch (error) {
       // A failed TaskMaster puts its progress into the details of its failure.
       const root = rootOf(error);
       const [told] = root instanceof ApplicationFailure ? ((root.details ?? []) as [FailedTask?]) : [];
-      if (told?.progress) this.state.report(task.name, shard, { ...told.progress, running: 0 }, told.decisions);
+      if (told?.progress) this.state.report(task.name, shard, { ...told.progress, running: 0 }, told.decisions, Date.now());
       throw error;
     } finally {
       this.#taskMasters--;
@@ -407,7 +407,7 @@ class JobRun {
     const owner: TaskOwner = {
       names: () => ({ task: name, siblings: [...this.inJob.keys()].filter((other) => other !== name), ended: [...this.#ended] }),
       report: (master) => {
-        this.state.report(input.task.name, input.shard, { ...master.progress }, master.takeNews());
+        this.state.report(input.task.name, input.shard, { ...master.progress }, master.takeNews(), Date.now());
         this.show();
         return Number.POSITIVE_INFINITY;
       },
@@ -598,7 +598,9 @@ class JobRun {
     const left = failed ? { failed, ...this.#finished() } : {};
     const copies = sharedCopies(this.#job);
     const progress = this.state.progress();
-    const usage = usageOf(this.#job, progress, Object.keys(this.#planned?.finished?.done ?? {}));
+    const usage = usageOf(this.#job, progress, Object.keys(this.#planned?.finished?.done ?? {}), (task) =>
+      this.state.busy.msOf(task, Date.now()),
+    );
     const record = recordOf(this.#job, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
     const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...left, ...(again ? {} : { record }) };
     const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;

@@ -9,7 +9,8 @@ import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 const { recordJob } = proxyActivities<Activities>({
   startToCloseTimeout: '20 seconds',
   scheduleToCloseTimeout: '7 days',
-  retry: { initialInterval: '1 second', maximumInterval: '30 seconds' },
+  // Each job that ends during an outage leaves one of these, so they must not ask often.
+  retry: { initialInterval: '1 second', backoffCoefficient: 1.5, maximumInterval: '10 minutes' },
 });
 
 export async function fuxiReport(record: JobRecord): Promise<void> {

@@ -51,12 +51,27 @@ export async function waitForOthers(job: Job): Promise<EarlierRun[]> {
   }
 }
 
-export function recordOf({ name, user, quotaGroup, date }: Job, more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>): JobRecord {
+export function recordOf(
+  { name, user, quotaGroup, date, parameters = {} }: Job,
+  more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>,
+): JobRecord {
   const { workflowId, runId, parent, startTime } = workflowInfo();
   const isDated = date !== undefined;
   // The jobs of a backfill have dates, and are no steps of it.
   const isStep = parent !== undefined && !isDated;
-  return { workflowId, runId, name, user, quotaGroup, date: date ?? dateOf(startTime.getTime()), isDated, isStep, reason: '', ...more };
+  return {
+    workflowId,
+    runId,
+    name,
+    user,
+    quotaGroup,
+    date: date ?? dateOf(startTime.getTime()),
+    parameters,
+    isDated,
+    isStep,
+    reason: '',
+    ...more,
+  };
 }
 
 /** Has the team told if the job has not ended when it is due. */

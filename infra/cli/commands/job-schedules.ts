@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
-import { OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
+import { describeValues, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
 import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
 import { applySchedule, findSchedule, jobSchedules, scheduleHandle } from '../../temporal/job-schedules.ts';
 import { runStatus } from '../../temporal/running-workflows.ts';
@@ -53,7 +53,13 @@ export function registerSchedules(job: Command): void {
   ).answer(
     async (files: string[], options: ScheduleOptions) => {
       const applied: ShownSchedule[] = [];
-      for (const file of files) applied.push(await apply(file, options, (document) => document));
+      for (const file of files) {
+        const once: Completing = (document) => {
+          if (!applied.some(({ name }) => name === document.name)) return document;
+          throw new UsageError(`${file} is not applied, nor are the files after it: an earlier one has the name ${document.name} too`);
+        };
+        applied.push(await apply(file, options, once));
+      }
       return applied;
     },
     (applied) => applied.map(describeSchedule).join('\n'),
@@ -111,7 +117,8 @@ async function apply(file: string, options: ScheduleOptions, withTimes: Completi
     const before = await findSchedule(client, name);
     if (before) await assertMaySteer(cluster, `the schedule of ${name}`, before.document);
     await applySchedule(client, await withUser(sent.document, cluster, false), { source: sent.source });
-    if (before) process.stderr.write(`feitian: this replaces the schedule of ${name}\n`);
+    const values = describeValues(before?.document.parameters as object | undefined);
+    if (before) process.stderr.write(`feitian: this replaces the schedule of ${name}${values === '' ? '' : `, which had ${values}`}\n`);
     return (await findSchedule(client, name))!;
   });
   await warnIfNobodyIsTold(dir, sent.document);

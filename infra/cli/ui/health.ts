@@ -1,4 +1,5 @@
 /** What `feitian health` looks at. Causes come before what follows from them, and what can't be seen is a problem too. */
+import type { Client } from '@temporalio/client';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { LEDGER_LIMIT_MAX } from '../../../services/pangu/healing-contract.ts';
@@ -6,9 +7,12 @@ import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
+import { jobSchedules, timesWithoutRun } from '../../temporal/job-schedules.ts';
+import { runStatus } from '../../temporal/running-workflows.ts';
 import { inCluster, type Membership } from './cluster.ts';
 import { fuxiMasterOf } from './fuxi.ts';
 import { panguMasterOf } from './pangu-master.ts';
+import { localTime } from './schedule-view.ts';
 import { shellWords } from './shell-words.ts';
 import { shennongOf } from './shennong.ts';
 import { withTemporal } from './temporal.ts';
@@ -25,6 +29,9 @@ const DAY_MS = 86_400_000;
 /** A worker that runs asks Temporal for work at least once a minute. */
 const POLL_MS_MAX = 90_000;
 
+/** A schedule starts a run within this time. */
+const START_MS_MAX = 10_000;
+
 const see = (problem: string, command: string): HealthProblem => ({ problem, advice: `see: feitian ${command}` });
 
 export async function findProblems(dir: string): Promise<HealthProblem[]> {
@@ -34,7 +41,13 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
     const checks = { Pangu: ofFiles, "Pangu's replicas": ofReplicas, Fuxi: ofNodes, 'alerts and jobs': ofWork };
     return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
   };
-  return (await Promise.all([orUnknown('Temporal', ofWorkers(dir)), orUnknown('Nuwa', inCluster(dir, ofServices))])).flat();
+  const [workers, services, schedules] = await Promise.all([
+    orUnknown('Temporal', ofWorkers(dir)),
+    orUnknown('Nuwa', inCluster(dir, ofServices)),
+    orUnknown('schedules', withTemporal(dir, ofSchedules)),
+  ]);
+  // A retry that fails again has the same id.
+  return [...new Map([...workers, ...services, ...schedules].map((each) => [each.problem, each])).values()];
 }
 
 const orUnknown = (what: string, checking: Promise<HealthProblem[]>): Promise<HealthProblem[]> =>
@@ -67,6 +80,23 @@ const ofWorkers = (dir: string): Promise<HealthProblem[]> =>
     return isThere ? [] : [{ problem: 'no worker runs, so no job goes on', advice: 'start one: feitian run worker' }];
   });
 
+/** Runs that were left out, or wait for the one before. */
+async function ofSchedules(client: Client): Promise<HealthProblem[]> {
+  const problems: HealthProblem[] = [];
+  for (const schedule of await jobSchedules(client)) {
+    const { name, document, described } = schedule;
+    if (described.state.paused) continue;
+    for (const ms of await timesWithoutRun(client, schedule, Date.now() - DAY_MS, Date.now() - START_MS_MAX)) {
+      const date = localTime(document.timezone, ms);
+      const isFilledBack = (await runStatus(client, `${name}-${date}`)) !== undefined;
+      if (isFilledBack) continue;
+      problems.push(see(`the schedule of ${name} has not started its run of ${date}`, 'job schedules'));
+      break;
+    }
+  }
+  return problems;
+}
+
 async function ofFiles(member: Membership): Promise<HealthProblem[]> {
   const { servers } = await panguMasterOf(member).space({}, SOON);
   return servers.flatMap(({ node, up, disks, freeBytes, totalBytes }) => {
@@ -96,9 +126,14 @@ async function ofReplicas(member: Membership): Promise<HealthProblem[]> {
 }
 
 async function ofNodes(member: Membership): Promise<HealthProblem[]> {
-  const { nodes } = await fuxiMasterOf(member).nodes({}, SOON);
+  const { nodes, waiting } = await fuxiMasterOf(member).nodes({}, SOON);
   if (nodes.length === 0) return [see('no node runs jobs', 'status')];
-  return nodes.flatMap(({ id, problem }) => (problem ? [see(`${id} gets no new work: ${problem}`, 'fuxi nodes')] : []));
+  return [
+    ...nodes.flatMap(({ id, problem }) => (problem ? [see(`${id} gets no new work: ${problem}`, 'fuxi nodes')] : [])),
+    ...waiting
+      .filter(({ why }) => why.includes('can never start'))
+      .map(({ taskWorkflowId, why }) => see(`${taskWorkflowId} ${why}`, 'fuxi nodes')),
+  ];
 }
 
 async function ofWork(member: Membership): Promise<HealthProblem[]> {
@@ -110,8 +145,14 @@ async function ofWork(member: Membership): Promise<HealthProblem[]> {
     ...jobs
       .filter(({ isMended }) => !isMended)
       .map(({ workflowId, outcome }) =>
-        see(`the job ${workflowId} ${outcome === 'late' ? 'is late' : 'has failed'}`, `job status ${shellWords([workflowId])}`),
+        see(
+          `the job ${workflowId} ${outcome === 'late' ? 'was not done in time' : 'has failed'}`,
+          `job status ${shellWords([workflowId])}`,
+        ),
       ),
-    ...events.filter(({ state }) => state === 'firing').map(({ alert, summary }) => see(`the alert ${alert} fires: ${summary}`, 'events')),
+    // The lines above name the jobs of that alert.
+    ...events
+      .filter(({ state, alert }) => state === 'firing' && alert !== 'JobFailing')
+      .map(({ alert, summary }) => see(`the alert ${alert} fires: ${summary}`, 'events')),
   ];
 }

@@ -57,7 +57,7 @@ function parseServer(smtp: string): { host: string; user?: string } {
   if (url.password !== '') throw new UsageError('put the password into a file, and name it with --smtp-password-file');
   const port = Number(url.port || usual);
   if (url.protocol === 'smtps:' && port !== SMTPS_PORT)
-    throw new UsageError(`TLS from the start is only used on port ${SMTPS_PORT}; for STARTTLS write smtp://`);
+    throw new UsageError(`mail has TLS from the start only on port ${SMTPS_PORT}; for STARTTLS write smtp://`);
   return { host: `${url.hostname}:${port}`, ...(url.username === '' ? {} : { user: decodeURIComponent(url.username) }) };
 }
 

@@ -7,9 +7,11 @@ import { withDate } from '../../../services/fuxi/core/job-dates.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { asTyped, UsageError } from './action.ts';
 import { documentOf, existingJob } from './existing-job.ts';
+import type { Fields } from './job-values.ts';
+import type { PackedPrograms } from './local-programs.ts';
 import { assertMaySteer } from './may-steer.ts';
 import { type PresentPrograms, presentPrograms } from './present-programs.ts';
-import { type JobSource, type SentJob, sendPrograms } from './send-job.ts';
+import { type JobSource, type SentJob, sendPrograms, warnOfOldSchedule } from './send-job.ts';
 import type { Temporal } from './temporal.ts';
 
 const HOURS_KEPT = FAILED_KEPT_MS / 3_600_000;
@@ -32,7 +34,7 @@ export async function retriedJob(at: Temporal, id: string, { dir, program }: Aga
   if (present.state === 'unknown' && !program) say(`it runs with the programs that were sent, which can't be compared: ${present.why}`);
   if (present.state !== 'changed' || chosen === 'old') return { ...job, document: { ...job.document, retryOf: run.runId } };
   say('all tasks run again, since those that had finished had the old programs');
-  return { ...job, document: await sendPrograms(present.packed, dir) };
+  return { ...job, document: await sendNew(at, present.packed, dir) };
 }
 
 /** The same document and date, with the programs as they are now. */
@@ -42,7 +44,13 @@ export async function repeatedJob(at: Temporal, id: string, { dir, program }: Ag
   const { job, present } = await sentJobOf(at, run);
   if (present.state === 'same' || program === 'old') return job;
   if (present.state === 'unknown') throw noPrograms(present.why);
-  return { ...job, document: await sendPrograms(present.packed, dir) };
+  return { ...job, document: await sendNew(at, present.packed, dir) };
+}
+
+async function sendNew({ client }: Temporal, packed: PackedPrograms, dir: string): Promise<Fields> {
+  const document = await sendPrograms(packed, dir);
+  await warnOfOldSchedule(client, document);
+  return document;
 }
 
 const noPrograms = (why: string): Error =>
@@ -60,7 +68,7 @@ async function sentJobOf(
     );
   await assertMaySteer(cluster, id, given);
   const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
-  const job = { document: withDate(given, planned.getTime()) as SentJob['document'], source: memo?.source as JobSource | undefined };
+  const job = { document: withDate(given, planned.getTime()) as Fields, source: memo?.source as JobSource | undefined };
   const present = await presentPrograms(job, cluster.name);
   const { date } = job.document;
   if (present.isEdited)

@@ -1,5 +1,8 @@
 /** From a job document in a file to one that a workflow can take, with its programs in Pangu. */
 import { basename, dirname, resolve } from 'node:path';
+import type { Client } from '@temporalio/client';
+import { findSchedule } from '../../temporal/job-schedules.ts';
+import { asTyped } from './action.ts';
 import { clusterIn, withPangu } from './cluster.ts';
 import { type Completing, readJobDocument } from './job-document.ts';
 import type { Fields } from './job-values.ts';
@@ -22,6 +25,15 @@ export async function sendJob(file: string, dir: string, complete: Completing): 
   const packed = await readJobDocument(file, name, complete);
   const source = file === '-' ? { directory: resolve() } : { directory: resolve(dirname(file)), file: resolve(file) };
   return { document: await sendPrograms(packed, dir), source };
+}
+
+/** Whoever mends a job by hand may forget its schedule. */
+export async function warnOfOldSchedule(client: Client, document: Fields): Promise<void> {
+  const workOf = ({ tasks, pipes, programs }: Fields): string => JSON.stringify([tasks, pipes, programs]);
+  const schedule = await findSchedule(client, document.name as string);
+  if (!schedule || workOf(schedule.document) === workOf(document)) return;
+  const advice = 'to change that, use `feitian job apply` or `feitian job schedule` again';
+  process.stderr.write(asTyped(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${advice}\n`));
 }
 
 /** @returns the document as it is submitted */

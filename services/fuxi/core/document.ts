@@ -26,7 +26,7 @@ import { dateOf, isDated, localMsOf } from './job-dates.ts';
 import { isObject } from './object-path.ts';
 import { splitPartitions } from './partition-task.ts';
 import { fillDocument, variablesOf } from './placeholders.ts';
-import { type After, RUN_FIELDS, timeSchema } from './run-fields.ts';
+import { type After, isSeveralTimesADay, RUN_FIELDS, timeSchema } from './run-fields.ts';
 import { INSTANCES_IN_JOB_MAX } from './shards.ts';
 import { isShared } from './shared-path.ts';
 import { parseSort, splitSort } from './sort-task.ts';
@@ -245,6 +245,7 @@ export interface Job {
   timeoutMs?: number;
   /** The local time for which it runs (job-dates.ts). */
   date?: string;
+  parameters?: Record<string, string>;
   after?: After;
   /** When it must be done, and in which time zone. */
   due?: { at: string; timezone: string };
@@ -282,11 +283,20 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   if (problems.length > 0) return { ok: false, problems };
   const parsed = readJob(filled);
   if (!parsed.ok) return parsed;
-  const { after, due, timezone = 'UTC' } = jobSchema.parse(filled);
+  const { after, due, schedule, timezone = 'UTC' } = jobSchema.parse(filled);
   const job: Job = { ...parsed.job, date: dateOf(localMsOf(date)), ...(due === undefined ? {} : { due: { at: due, timezone } }) };
+  if (given.data) job.parameters = given.data as Record<string, string>;
   for (const task of Object.values(job.tasks)) task.variables = variablesOf(values);
   if (!after) return { ok: true, job };
-  const jobs = after.jobs.map((each) => each.split('@')).map(([name, day = date.slice(0, 10)]) => ({ name: name!, date: day }));
+  const unclear = schedule && isSeveralTimesADay(schedule.cron) ? after.jobs.findIndex((each) => !each.includes('@')) : -1;
+  if (unclear >= 0) {
+    const name = after.jobs[unclear];
+    const message = `must say which run it means, since this job runs several times a day: ${name}@{date}T{hour}, or ${name}@{date}`;
+    return { ok: false, problems: [{ path: `after.jobs[${unclear}]`, message }] };
+  }
+  const jobs = after.jobs
+    .map((each) => each.split('@'))
+    .map(([name, day = date.slice(0, 10)]) => ({ name: name!, date: day, parameters: job.parameters ?? {} }));
   return { ok: true, job: { ...job, after: { jobs, files: after.files, timeoutMs: parseMs(after.timeout)! } } };
 }
 

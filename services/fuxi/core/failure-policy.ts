@@ -33,6 +33,9 @@ export const ATTEMPTS_DEFAULT = 4;
 export const isExplained = (code: FuxiCode, message: string): boolean =>
   code === 'ProgramFailed' && !/^(killed by|exit code \d+$)/.test(message);
 
+/** Without what differs in each attempt: the directories of its container, and addresses in memory. */
+export const gistOf = (message: string): string => message.replace(/\/[^\s"']*\/|\b0x[0-9a-f]{6,}/g, '/');
+
 export const UNCOUNTED_MAX = 20;
 /** How long an instance avoids a node where it failed. If there is no other node, it can still run there. */
 export const AVOID_NODE_MS = 5_000;

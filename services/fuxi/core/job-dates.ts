@@ -2,7 +2,7 @@
  * The date of a job: the local time for which it runs, such as `2026-03-29T02:15`. It comes from the schedule and not from the clock, and is written into the document
  * when the job starts. So a retry has the same date, and nothing later needs the time zone.
  */
-import { offsetOf } from '../../base/clock-changes.ts';
+import { type ClockChange, clockChanges, offsetOf } from '../../base/clock-changes.ts';
 import { type Cron, isTimeZone, runsOn } from '../../base/cron.ts';
 import { parseMs } from '../../base/units.ts';
 
@@ -47,11 +47,19 @@ export function dueMsOf(due: string, timezone: string, fromMs: number): number {
   return localMs - offsetAt(localMs - offsetAt(fromMs - (fromMs % MINUTE_MS)));
 }
 
-/** The dates of a schedule on these days and all between them, but no more than `max` + 1. */
+/** The dates of a schedule on these days and all between them, but no more than `max` + 1. Where clocks change, they are those of cron-calendars.ts. */
 export function datesOf(cron: Cron, fromDay: string, toDay: string, max: number): string[] {
-  const dates: string[] = [];
-  for (let dayMs = localMsOf(fromDay); dayMs <= localMsOf(toDay) && dates.length <= max; dayMs += DAY_MS)
-    if (runsOn(cron, dayMs))
-      for (const hour of cron.hours) for (const minute of cron.minutes) dates.push(dateOf(dayMs + (60 * hour + minute) * MINUTE_MS));
-  return dates.slice(0, max + 1);
+  const dates = new Set<string>();
+  const changes = new Map<number, ClockChange[]>();
+  for (let dayMs = localMsOf(fromDay); dayMs <= localMsOf(toDay) && dates.size <= max; dayMs += DAY_MS) {
+    if (!runsOn(cron, dayMs)) continue;
+    const year = new Date(dayMs).getUTCFullYear();
+    if (!changes.has(year)) changes.set(year, clockChanges(cron.timeZone, { year, years: 1 }));
+    for (const ms of cron.hours.flatMap((hour) => cron.minutes.map((minute) => dayMs + (60 * hour + minute) * MINUTE_MS))) {
+      const change = changes.get(year)!.find(({ fromMs, untilMs }) => fromMs <= ms && ms < untilMs);
+      if (change && cron.hours.length < 24) dates.add(dateOf(change.untilMs));
+      else if (change?.kind !== 'missing') dates.add(dateOf(ms));
+    }
+  }
+  return [...dates].slice(0, max + 1);
 }

@@ -10,6 +10,7 @@ import {
   type TaskProgress,
   type Winners,
 } from '../contract.ts';
+import { BusyTime } from './busy-time.ts';
 import { type Job, publishedOutput, type Task } from './document.ts';
 import { holdsInput } from './holds-input.ts';
 import type { FinishedTasks, PlannedJob, TaskPublication } from './planned-job.ts';
@@ -33,6 +34,7 @@ export class JobState {
   /** The runs that it has waited for. */
   cameAfter: EarlierRun[] = [];
   readonly decisions: Decision[] = [];
+  readonly busy = new BusyTime();
   #notes: string[] = [];
   readonly #pausedTasks = new Set<string>();
   /** As its document has it. */
@@ -88,7 +90,8 @@ export class JobState {
     this.#notes = this.#job.order.flatMap((name) => (planned.tasks[name]!.notes ?? []).map((note) => `${name}: ${note}`));
   }
 
-  report(task: string, shard: number, progress: TaskProgress, decisions: Decision[]): void {
+  report(task: string, shard: number, progress: TaskProgress, decisions: Decision[], nowMs: number): void {
+    this.busy.set(task, shard, Math.min(progress.running, progress.containers), nowMs);
     const reports = this.#reports.get(task) ?? new Map<number, TaskProgress>();
     reports.set(shard, progress);
     this.#reports.set(task, reports);
@@ -109,7 +112,7 @@ export class JobState {
   retries(from: string, done: FinishedTasks['done'], nowMs: number): void {
     const names = Object.keys(done);
     for (const [task, { winners, progress }] of Object.entries(done)) {
-      this.report(task, 0, progress, []);
+      this.report(task, 0, progress, [], nowMs);
       this.finished(task, winners, nowMs);
     }
     const because =

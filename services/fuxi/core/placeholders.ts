@@ -23,7 +23,7 @@ const PLAIN = /^(?!.*(\.\.|--))[\p{L}\p{N}_.,:/=@+-]+$/u;
 
 export interface Values {
   date: string;
-  parameters: Readonly<Record<string, string | number | null>>;
+  parameters: Readonly<Record<string, string | null>>;
 }
 
 class Mistake extends Error {}
@@ -53,6 +53,8 @@ const FILLED = /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+
 
 /** @param isArgument of a command. One that is only a placeholder can have any value */
 function fillText(text: string, { date, parameters }: Values, isArgument: boolean): string {
+  const [spaced] = /(?<![${])\{(?:date|hour)(?: +[-+:]|[-+] )[^{}]*\}/.exec(text) ?? [];
+  if (spaced) throw new Mistake(`has ${spaced}; write it without spaces, as in {date-1d}`);
   return text.replace(PLACEHOLDER, (found, escaped?: string, name = '', shift?: string, format?: string) => {
     if (escaped !== undefined) return escaped;
     if (Object.hasOwn(FORMATS, name)) return formatted(shifted(date, shift), format ?? FORMATS[name]!);
@@ -64,7 +66,7 @@ function fillText(text: string, { date, parameters }: Values, isArgument: boolea
       throw new Mistake(`has ${found}, but there is no parameter ${name}, only ${known}; for the text itself, write {${found}}`);
     }
     if (shift !== undefined || format !== undefined) throw new Mistake(`has ${found}, but only date and hour can be moved or formatted`);
-    const value = String(parameters[name] ?? name);
+    const value = parameters[name] ?? name;
     if (PLAIN.test(value) || (isArgument && found === text)) return value;
     const variable = variableOf(name);
     throw new Mistake(
@@ -88,6 +90,8 @@ function shifted(date: string, shift = '+0d'): string {
 function formatted(date: string, format: string): string {
   if (/[^-_/.: T]/.test(format.replace(PART, '')))
     throw new Mistake(`has the format ${format}; write it with yyyy, yy, MM, dd, HH and mm, and - _ / . : or T between them`);
+  if (/HH\W?MM/.test(format) || (format.includes('mm') && !format.includes('HH') && format !== 'mm'))
+    throw new Mistake(`has the format ${format}, but MM is the month, and mm the minute`);
   return format.replace(PART, (part) => date.slice(...PARTS[part]!));
 }
 

@@ -44,14 +44,12 @@ export const RUN_FIELDS = {
       z
         .string()
         .regex(/^(?!(date|hour)$)[a-z][a-z0-9_]{0,63}$/, 'a parameter has small letters, digits and "_", and is not "date" or "hour"'),
-      z.union([
-        z
-          .string()
-          .max(4_096)
-          .regex(/^[^\0]*$/),
-        z.number(),
-        z.null(),
-      ]),
+      z
+        // YAML makes 7 of 007, and 1.1 of 1.10.
+        .string('must be text; write numbers in quotes')
+        .max(4_096)
+        .regex(/^[^\0]*$/)
+        .nullable(),
     )
     .optional(),
   after: z
@@ -80,10 +78,23 @@ export const RUN_FIELDS = {
 
 /** What a job waits for. */
 export interface After {
-  /** Each must have succeeded for a date that begins so. */
-  jobs: { name: string; date: string }[];
+  /** Each must have succeeded for a date that begins so, and without other values of these parameters. */
+  jobs: { name: string; date: string; parameters: Record<string, string> }[];
   files: string[];
   timeoutMs: number;
 }
 
-export const describeEarlier = ({ name, date }: After['jobs'][number]): string => `the job ${name} of ${date}`;
+export const describeValues = (parameters: object = {}): string =>
+  Object.entries(parameters)
+    .map((pair) => pair.join('='))
+    .join(' ');
+
+export function describeEarlier({ name, date, parameters }: After['jobs'][number]): string {
+  const values = describeValues(parameters);
+  return `the job ${name} of ${date}${values === '' ? '' : ` (${values})`}`;
+}
+
+export function isSeveralTimesADay(cron: string): boolean {
+  const { hours, minutes } = parseCron(cron);
+  return hours.length * minutes.length > 1;
+}

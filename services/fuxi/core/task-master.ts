@@ -21,6 +21,7 @@ import {
   AVOID_NODE_MS,
   type FailureKind,
   failureKind,
+  gistOf,
   isExplained,
   retryDelayMs,
   UNCOUNTED_MAX,
@@ -410,13 +411,15 @@ export class TaskMaster {
       );
     // Whoever asks for more attempts expects failures that pass.
     const isBug =
-      isExplained(result.code, result.message) && result.message === instance.lastFailure && this.#options.maxAttempts <= ATTEMPTS_DEFAULT;
+      isExplained(result.code, result.message) &&
+      gistOf(result.message) === instance.lastFailure &&
+      this.#options.maxAttempts <= ATTEMPTS_DEFAULT;
     if (isBug && this.#options.sameFailureIsFatal?.())
       return this.giveUp(
         result.code,
         `instance ${instance.index} failed twice in the same way, the last time on ${node}: ${result.message}`,
       );
-    if (kind === 'counted') instance.lastFailure = result.message;
+    if (kind === 'counted') instance.lastFailure = gistOf(result.message);
     if (instance.uncounted >= UNCOUNTED_MAX)
       return this.giveUp(
         result.code,

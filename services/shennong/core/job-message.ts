@@ -18,6 +18,8 @@ export function jobMessage(record: JobRecord, { workflowsUrl }: Team): JobMessag
     `job    ${workflowId}`,
     `user   ${user}`,
     `group  ${quotaGroup}`,
+    ...Object.entries(record.parameters).map(([name, value]) => `with   ${name}=${value}`),
+    `logs   feitian job logs ${workflowId}`,
     ...(link ? [`web    ${link}`] : []),
   ];
   return {

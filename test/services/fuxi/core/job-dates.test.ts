@@ -26,3 +26,12 @@ test('the dates of a backfill are the times of the schedule on both days and bet
   expect(datesOf(parseCron('15 2 * * 1-5'), '2026-01-02', '2026-01-05', 10)).toEqual(['2026-01-02T02:15', '2026-01-05T02:15']);
   expect(datesOf(parseCron('* * * * *'), '2000-01-01', '2026-01-01', 10)).toHaveLength(11);
 });
+
+test.each([
+  ['30 2 * * *', '2026-03-29', ['03:00']],
+  ['30 2 * * *', '2026-10-25', ['03:00']],
+  ['30 * * * *', '2026-03-29', ['00:30', '01:30', '03:30']],
+  ['30 * * * *', '2026-10-25', ['00:30', '01:30', '02:30']],
+])('a backfill of "%s" on %s, when clocks change, has the times of the schedule', (cron, day, times) => {
+  expect(datesOf(parseCron(`TZ=Europe/Berlin ${cron}`), day, day, 2)).toEqual(times.map((time) => `${day}T${time}`));
+});

@@ -3,9 +3,9 @@ import { describeProblem } from '../../../../services/base/problems.ts';
 import { parseJob } from '../../../../services/fuxi/core/document.ts';
 
 /** The command as it runs, or the problems of the document. */
-function commandOf(command, fields = {}) {
+function commandOf(command: string[], fields = {}) {
   const parsed = parseJob({ name: 'a', tasks: { t: { run: { command } } }, ...fields });
-  return parsed.ok ? parsed.job.tasks.t.program.command : parsed.problems.map(describeProblem).join('\n');
+  return parsed.ok ? (parsed.job.tasks.t!.program as { command: string[] }).command : parsed.problems.map(describeProblem).join('\n');
 }
 const dated = { date: '2026-03-31T02:15', parameters: { region: 'eu', odd: "x'; drop" } };
 
@@ -26,6 +26,9 @@ test.each([
   ['{dat-1d:yyyy}', 'there is no parameter dat'],
   ['{date-1y}', 'moves a date by -1y'],
   ['{date:YYYY}', 'has the format YYYY'],
+  ['{date:yyyy-mm-dd}', 'MM is the month'],
+  ['{date:HH:MM}', 'MM is the month'],
+  ['{date - 1d}', 'without spaces'],
   ['{region-1d}', 'only date and hour'],
   ["echo '{odd}'", 'could change its meaning'],
 ])('%s is a mistake with its path', (written, message) => {
@@ -34,6 +37,16 @@ test.each([
 
 test('a parameter without a value must be set', () => {
   expect(commandOf(['true'], { parameters: { region: null } })).toMatch(/^parameters.region.*--set region=/);
+});
+
+test('a number is no value, because YAML may have changed it', () => {
+  expect(commandOf(['true'], { parameters: { version: 1.1 } })).toMatch(/^parameters.version.*in quotes/);
+});
+
+test('a job that runs every hour must say for which run it waits', () => {
+  const hourly = (earlier: string) => commandOf(['true'], { schedule: { cron: '@hourly' }, after: { jobs: [earlier] } });
+  expect(hourly('clean')).toMatch(/^after.jobs\[0\].*clean@\{date\}T\{hour\}/);
+  expect(hourly('clean@{date}T{hour}')).toEqual(['true']);
 });
 
 test('a document without dates keeps its braces', () => {

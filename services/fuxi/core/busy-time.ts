@@ -1,0 +1,17 @@
+/** How long the containers of each task were at work, as far as its reports tell. Attempts that are killed have no result with their own time. */
+export class BusyTime {
+  /** By task and shard. */
+  readonly #tasks = new Map<string, Map<number, { ms: number; containers: number; sinceMs: number }>>();
+
+  set(task: string, shard: number, containers: number, nowMs: number): void {
+    const shards = this.#tasks.get(task) ?? new Map();
+    const before = shards.get(shard);
+    const ms = before ? before.ms + before.containers * (nowMs - before.sinceMs) : 0;
+    this.#tasks.set(task, shards.set(shard, { ms, containers, sinceMs: nowMs }));
+  }
+
+  msOf(task: string, nowMs: number): number {
+    const shards = [...(this.#tasks.get(task)?.values() ?? [])];
+    return shards.reduce((sum, { ms, containers, sinceMs }) => sum + ms + containers * (nowMs - sinceMs), 0);
+  }
+}
