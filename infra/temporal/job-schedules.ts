@@ -78,10 +78,15 @@ export async function findSchedule(client: Pick<Client, 'schedule'>, name: strin
 /** Temporal remembers so many runs of a schedule. */
 const RECENT_MAX = 10;
 
+/** The latest of its times for which it has started a run. A run on request has a time between whole seconds, and does not count. */
+export const lastRunMs = ({ described }: JobSchedule): number =>
+  Math.max(0, ...described.info.recentActions.map(({ scheduledAt }) => scheduledAt.getTime()).filter((ms) => ms % 1_000 === 0));
+
 /** The times within this span at which no run has started, as far as Temporal remembers. */
-export async function timesWithoutRun(client: Client, { described }: JobSchedule, fromMs: number, untilMs: number): Promise<number[]> {
+export async function timesWithoutRun(client: Client, schedule: JobSchedule, fromMs: number, untilMs: number): Promise<number[]> {
+  const { described } = schedule;
   const { recentActions, lastUpdatedAt, createdAt } = described.info;
-  const knownMs = recentActions.length < RECENT_MAX ? 0 : recentActions[0]!.takenAt.getTime();
+  const knownMs = recentActions.length < RECENT_MAX ? 0 : Math.min(recentActions[0]!.takenAt.getTime(), lastRunMs(schedule) || untilMs);
   const startMs = Math.max(fromMs, knownMs, (lastUpdatedAt ?? createdAt).getTime());
   if (startMs >= untilMs) return [];
   const { startTime: times } = await client.workflowService.listScheduleMatchingTimes({

@@ -44,13 +44,14 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
 export async function succeededJob(db: Database, { name, date, parameters }: Pick<JobRecord, 'name' | 'date' | 'parameters'>) {
   // If its parameters are the same with ours laid over them as under them, those that both have agree.
   const ours = sql`${JSON.stringify(parameters)}::text::jsonb`;
-  const [last] = await rows<Pick<JobRecord, 'workflowId' | 'runId' | 'outcome'>>(
+  const runs = await rows<Pick<JobRecord, 'workflowId' | 'runId' | 'outcome'>>(
     db,
-    sql`select workflow_id as "workflowId", run_id as "runId", outcome from shennong.jobs
+    sql`select distinct on (parameters) workflow_id as "workflowId", run_id as "runId", outcome from shennong.jobs
       where name = ${name} and outcome in ('done', 'failed') and starts_with(date, ${date}) and parameters || ${ours} = ${ours} || parameters
-      order by date desc, outcome = 'done' desc, at desc limit 1`,
+      order by parameters, date desc, at desc`,
   );
-  return last?.outcome === 'done' ? { run: { workflowId: last.workflowId, runId: last.runId } } : {};
+  const [run] = runs;
+  return run && runs.every(({ outcome }) => outcome === 'done') ? { run: { workflowId: run.workflowId, runId: run.runId } } : {};
 }
 
 const KEYS: Readonly<Record<UsageKey, string>> = {

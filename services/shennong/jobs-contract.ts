@@ -68,7 +68,10 @@ const ADMIN = { operation: 'admin', on: wholeOf('fuxi') } as const;
 export const JOB_METHODS = {
   /** Stores a record, and has the team of a failed or late job told. The same record again changes nothing. */
   recordJob: idempotentMethod({ request: jobRecordSchema, access: ADMIN }),
-  /** A run that has succeeded, for the latest date that begins so and for which any run has ended. Runs with other values of these parameters don't count. */
+  /**
+   * A run that has succeeded for a date that begins so, and that has no other values of these parameters. There is none while the last of such runs has failed, for
+   * any values of its other parameters.
+   */
   succeededJob: idempotentMethod({
     request: z.object({ name: z.string(), date: z.string(), parameters: parametersSchema }),
     response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional() }),

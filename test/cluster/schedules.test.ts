@@ -6,7 +6,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { scheduleHandle, scheduleOptions } from '../../infra/temporal/job-schedules.ts';
+import { findSchedule, lastRunMs, scheduleHandle, scheduleOptions } from '../../infra/temporal/job-schedules.ts';
 import type { UsageRow } from '../../services/shennong/jobs-contract.ts';
 import { certificateFor } from '../helpers/certificate.ts';
 import { failureOf, openCluster, outputLines, progressOf, type TestCluster } from '../helpers/cluster.ts';
@@ -99,6 +99,8 @@ describe('a schedule', () => {
     expect(await ran('job', 'apply', file)).toMatch(/^night is paused/);
     expect(await ran('job', 'schedules', 'run', 'night', '--wait')).toMatch(/phase +done/);
     expect(await linesOf('nights')).toEqual(['changed']);
+    // A run on request does not hide those that were left out before it.
+    expect(lastRunMs((await findSchedule(test.temporal, 'night'))!)).toBeLessThan(Date.now() - 86_400_000);
     expect(await ran('job', 'schedules', 'resume', 'night')).toMatch(/runs next at \d+-01-01 00:00/);
     await ran('job', 'schedules', 'remove', 'night');
     expect(await run('job', 'schedules', 'run', 'night')).toMatchObject({
@@ -142,6 +144,17 @@ describe('a schedule', () => {
   });
 });
 
+it('a job has one backfill at a time, which can be cancelled', async () => {
+  await ran('job', 'schedule', await saved(shell('held', 'true', { after: { files: ['/never'] } })), '0 0 1 1 *');
+  const backfill = ['job', 'schedules', 'backfill', 'held', '--from', '2025-01-01', '--to', '2026-01-01'];
+  await ran(...backfill);
+  expect(await run(...backfill)).toMatchObject({ code: 1, stderr: expect.stringContaining('feitian job watch backfill-held') });
+  await ran('job', 'cancel', 'backfill-held', '--wait');
+  expect(await run('job', 'watch', 'backfill-held')).toMatchObject({ code: 1, stdout: expect.stringContaining('0 of 2 done') });
+  expect(await ran('job', 'status', 'held-2025-01-01T00:00')).toMatch(/phase +cancelled/);
+  await ran('job', 'schedules', 'remove', 'held');
+});
+
 it('a job starts after another has succeeded for its date, or gives up', async () => {
   const after = (timeout: string, date: string) => shell('second', 'true', { date, after: { jobs: ['first@{date-1d}'], timeout } });
   const [waiting, inVain] = [await test.submit(after('1h', '2026-02-02')), await test.submit(after('6s', '2026-02-03'))];
@@ -167,6 +180,8 @@ it('a success with other parameters, or for an earlier hour, neither starts a jo
     test.submit(shell('next', 'true', { date: '2026-03-01', parameters: { region: value }, after: { jobs: ['region'], timeout: '4s' } }));
   await (await after('eu')).result();
   expect((await failureOf(await after('us'))).message).toContain('waits for the job region of 2026-03-01 (region=us)');
+  const ofAll = await test.submit(shell('next', 'true', { date: '2026-03-01', after: { jobs: ['region'], timeout: '2s' } }));
+  expect((await failureOf(ofAll)).type).toBe('TimedOut');
   expect((await run('health', '--all')).stdout).toContain('the job region-us has failed');
 });
 
@@ -186,6 +201,11 @@ it('`health` names a run that a schedule has left out, and a task that fits on n
   await eventually(async () => expect((await run('health', '--all')).stdout).toMatch(/can never start.*stuck has not started its run of/s));
   expect(await ran('job', 'schedules')).toMatch(/stuck has left out \d+ runs because the one before had not ended/);
   const { workflow } = (await schedule.describe()).info.runningActions[0]!;
+  await ran('job', 'schedules', 'pause', 'stuck');
+  expect((await run('job', 'schedules', 'resume', 'stuck')).stderr).toMatch(
+    /the pause leaves out \d+ runs of stuck; .* backfill stuck --from /,
+  );
+  expect((await schedule.describe()).info.lastUpdatedAt).toBeDefined();
   await schedule.delete();
   await ran('job', 'cancel', workflow.workflowId, '--wait');
 });

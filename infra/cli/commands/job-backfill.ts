@@ -3,13 +3,13 @@ import { AT_ONCE_MAX, BACKFILL_DATES_MAX, type BackfillProgress, FUXI_BACKFILL }
 import { datesOf } from '../../../services/fuxi/core/job-dates.ts';
 import { cronOf } from '../../temporal/job-schedules.ts';
 import { UsageError } from '../ui/action.ts';
-import { day, positiveNumber } from '../ui/arguments.ts';
+import { date, positiveNumber } from '../ui/arguments.ts';
 import { showProgress } from '../ui/follow-workflow.ts';
 import type { Fields } from '../ui/job-values.ts';
-import { steeredSchedule } from '../ui/may-steer.ts';
 import { LinePicture } from '../ui/picture.ts';
+import { runnableSchedule } from '../ui/runnable-schedule.ts';
 import { localTime } from '../ui/schedule-view.ts';
-import { type StartOptions, shortId, startAndFollow, startWorkflow, tellEnd, withFollowing } from '../ui/start-workflow.ts';
+import { type StartOptions, startAndFollow, startWorkflow, tellEnd, withFollowing } from '../ui/start-workflow.ts';
 import { formatCount, quantity } from '../ui/units.ts';
 import { verb } from '../ui/verb.ts';
 
@@ -28,20 +28,28 @@ export function registerBackfill(schedules: Command): void {
       'feitian job schedules backfill report --from 2026-01-01 --to 2026-01-30 --at-once 3 --watch',
     ),
   )
-    .requiredOption('--from <day>', 'the first day', day)
-    .requiredOption('--to <day>', 'the last day', day)
+    .requiredOption('--from <date>', 'the first day, or a time such as 2026-01-31T02:15', date)
+    .requiredOption('--to <date>', 'the last day or time', date)
     .option('--at-once <n>', 'how many jobs run at the same time', atOnce, 1)
     .answer((name: string, options: BackfillOptions) =>
       startAndFollow(
         options,
         async (client, cluster) => {
-          const { document: job, described } = await steeredSchedule({ client, cluster }, name);
+          const { document: job, described } = await runnableSchedule({ client, cluster }, name);
           const dates = pastDates(job, options);
-          process.stderr.write(`feitian: ${quantity(dates.length, 'job')}, from ${dates[0]} to ${dates.at(-1)}\n`);
           const backfill = { job, dates, atOnce: options.atOnce };
-          return startWorkflow(client, FUXI_BACKFILL, shortId('backfill', name), backfill, { memo: described.action.memo ?? {} });
+          // Two at the same time would keep neither the order nor the limit.
+          const id = `backfill-${name}`;
+          const handle = await startWorkflow(client, FUXI_BACKFILL, id, backfill, { memo: described.action.memo ?? {} }).catch(
+            (error: Error) => {
+              if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
+              throw new Error(`a backfill of ${name} is running; wait for it with: feitian job watch ${id}`, { cause: error });
+            },
+          );
+          process.stderr.write(`feitian: ${quantity(dates.length, 'job')}, from ${dates[0]} to ${dates.at(-1)}\n`);
+          return handle;
         },
-        { untilEnd },
+        { untilEnd: untilBackfillEnds },
       ),
     );
 }
@@ -53,9 +61,9 @@ function atOnce(text: string): number {
 
 function pastDates(job: Fields, { from, to }: BackfillOptions): string[] {
   const now = localTime(job.timezone, Date.now());
-  if (from > to) throw new UsageError('--from is after --to');
-  if (to > now) throw new UsageError(`--to is after today, ${now.slice(0, 10)}`);
-  const dates = datesOf(cronOf(job), from, to, BACKFILL_DATES_MAX).filter((date) => date <= now);
+  if (from.slice(0, to.length) > to) throw new UsageError('--from is after --to');
+  if (to > now) throw new UsageError(`--to is in the future: it is ${now}`);
+  const dates = datesOf(cronOf(job), from, to, BACKFILL_DATES_MAX).filter((each) => each <= now);
   if (dates.length === 0) throw new UsageError(`the schedule of ${job.name} has no past time on these days`);
   if (dates.length > BACKFILL_DATES_MAX)
     throw new UsageError(`a backfill has at most ${formatCount(BACKFILL_DATES_MAX)} jobs; choose fewer days`);
@@ -69,7 +77,7 @@ const progressLine = ({ dates, done, running, failed }: BackfillProgress): strin
     ...(running.length > 0 ? [`now ${running.join(', ')}`] : []),
   ].join(', ');
 
-const untilEnd = tellEnd<BackfillProgress, BackfillProgress>({
+export const untilBackfillEnds = tellEnd<BackfillProgress, BackfillProgress>({
   watch: (handle) => showProgress(handle, new LinePicture(process.stderr, progressLine)),
   describe: ({ progress }) => progress && progressLine(progress),
 });

@@ -3,7 +3,15 @@ import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/
 import { type Command, Option } from 'commander';
 import { describeValues, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
 import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
-import { applySchedule, findSchedule, jobSchedules, scheduleHandle } from '../../temporal/job-schedules.ts';
+import {
+  applySchedule,
+  findSchedule,
+  type JobSchedule,
+  jobSchedules,
+  lastRunMs,
+  scheduleHandle,
+  timesWithoutRun,
+} from '../../temporal/job-schedules.ts';
 import { runStatus } from '../../temporal/running-workflows.ts';
 import { asTyped, UsageError } from '../ui/action.ts';
 import { clusterIn, inCluster } from '../ui/cluster.ts';
@@ -11,11 +19,13 @@ import { followJob } from '../ui/follow-job.ts';
 import type { Completing } from '../ui/job-document.ts';
 import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from '../ui/job-values.ts';
 import { assertMaySteer, steeredSchedule } from '../ui/may-steer.ts';
-import { describeSchedule, type ShownSchedule, scheduleTable, shownSchedule } from '../ui/schedule-view.ts';
+import { assertTakesSchedules, runnableSchedule } from '../ui/runnable-schedule.ts';
+import { backfillCommand, describeSchedule, localTime, type ShownSchedule, scheduleTable, shownSchedule } from '../ui/schedule-view.ts';
 import { sendJob } from '../ui/send-job.ts';
 import { shennongOf } from '../ui/shennong.ts';
 import { type StartOptions, startAndFollow, withFollowing } from '../ui/start-workflow.ts';
 import { onTemporal, type Temporal, withTemporal } from '../ui/temporal.ts';
+import { quantity } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 import { registerBackfill } from './job-backfill.ts';
 
@@ -69,19 +79,34 @@ export function registerSchedules(job: Command): void {
     .enablePositionalOptions()
     .run(onTemporal, ({ client }) => list(client), scheduleTable);
 
-  for (const [name, about, change] of [
-    ['pause', 'start no more runs; those that fall into the pause are left out', 'pause'],
-    ['resume', 'go on after a pause', 'unpause'],
-  ] as const)
-    verb(schedules, `${name} <job>`, about, `feitian job schedules ${name} report`).run(
-      onTemporal,
-      async (at, job: string) => {
-        await steeredSchedule(at, job);
-        await scheduleHandle(at.client, job)[change]();
-        return shownSchedule((await findSchedule(at.client, job))!);
-      },
-      describeSchedule,
-    );
+  verb(
+    schedules,
+    'pause <job>',
+    'start no more runs; those that wait, or fall into the pause, are left out',
+    'feitian job schedules pause report',
+  ).run(
+    onTemporal,
+    async (at, name: string) => {
+      const schedule = await steeredSchedule(at, name);
+      await scheduleHandle(at.client, name).pause();
+      await tellLeftOut(at.client, schedule);
+      return shownSchedule((await findSchedule(at.client, name))!);
+    },
+    describeSchedule,
+  );
+
+  verb(schedules, 'resume <job>', 'go on after a pause, and say which runs were left out', 'feitian job schedules resume report').run(
+    onTemporal,
+    async (at, name: string) => {
+      const schedule = await runnableSchedule(at, name);
+      if (!schedule.described.state.paused) return shownSchedule(schedule);
+      await tellLeftOut(at.client, schedule);
+      // Unlike `unpause`, an update is dated, so `feitian health` can tell what was left out on purpose.
+      await scheduleHandle(at.client, name).update((before) => ({ ...before, state: { paused: false } }));
+      return shownSchedule((await findSchedule(at.client, name))!);
+    },
+    describeSchedule,
+  );
 
   withFollowing(verb(schedules, 'run <job>', 'run it now, also while it is paused', 'feitian job schedules run report --watch')).answer(
     (job: string, options: StartOptions) => startAndFollow(options, (client, cluster) => runNow({ client, cluster }, job), followJob),
@@ -102,10 +127,7 @@ export function registerSchedules(job: Command): void {
 
 async function apply(file: string, options: ScheduleOptions, withTimes: Completing): Promise<ShownSchedule> {
   const { dir } = options;
-  if ((await clusterIn(dir)).requireSubmitter)
-    throw new UsageError(
-      'this cluster requires signed jobs, and a schedule has no key to sign them. Instead, put this into a crontab: feitian job submit FILE',
-    );
+  assertTakesSchedules(await clusterIn(dir));
   const sent = await sendJob(file, dir, (written) => {
     const document = withValues(withTimes(written), options);
     if (!document.schedule) throw new UsageError(`${file} has no "schedule"; give the times with: feitian job schedule FILE "15 2 * * *"`);
@@ -131,6 +153,15 @@ async function warnIfNobodyIsTold(dir: string, { name, quotaGroup = 'default' }:
   process.stderr.write(asTyped(`feitian: nobody is told if ${name} fails; see: feitian job notify --help\n`));
 }
 
+/** The runs that a pause has left out. */
+async function tellLeftOut(client: Client, schedule: JobSchedule): Promise<void> {
+  const { name, document } = schedule;
+  const dates = (await timesWithoutRun(client, schedule, lastRunMs(schedule), Date.now())).map((ms) => localTime(document.timezone, ms));
+  if (dates.length === 0) return;
+  const advice = `to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}`;
+  process.stderr.write(asTyped(`feitian: the pause leaves out ${quantity(dates.length, 'run')} of ${name}; ${advice}\n`));
+}
+
 async function list(client: Client): Promise<ShownSchedule[]> {
   const shown = (await jobSchedules(client)).map(async (schedule) => {
     const id = schedule.described.info.recentActions.at(-1)?.action.workflow.workflowId;
@@ -142,7 +173,7 @@ async function list(client: Client): Promise<ShownSchedule[]> {
 
 /** The schedule starts the run, so its rule for overlaps holds. */
 async function runNow(at: Temporal, name: string): Promise<WorkflowHandleWithFirstExecutionRunId> {
-  const { info, policies } = (await steeredSchedule(at, name)).described;
+  const { info, policies } = (await runnableSchedule(at, name)).described;
   const [running] = info.runningActions;
   if (running && (policies.overlap === 'BUFFER_ALL' || policies.overlap === 'SKIP'))
     throw new Error(`a run of ${name} has not ended; see it with: feitian job watch ${running.workflow.workflowId}`);

@@ -21,6 +21,7 @@ import { assertMaySteer } from '../ui/may-steer.ts';
 import { onTemporal, withTemporal } from '../ui/temporal.ts';
 import { type Trace, tracePage } from '../ui/trace-page.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
+import { untilBackfillEnds } from './job-backfill.ts';
 import { registerNotify } from './job-notify.ts';
 import { registerSchedules } from './job-schedules.ts';
 import { registerSteering } from './job-steering.ts';
@@ -69,8 +70,9 @@ export function register(program: Command): void {
   verb(job, 'watch <id>', 'show how a job goes until it has ended; exit code 1 if it failed', 'feitian job watch wordcount-1a2b3c').run(
     onTemporal,
     async ({ client, cluster }, id: string, options: VerbOptions) => {
-      await existingJob(client, id);
-      await followJob.untilEnd(client.workflow.getHandle(id), { id }, { ...options, watch: true }, { client, cluster });
+      const { type } = await existingJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
+      const untilEnd = type === FUXI_BACKFILL ? untilBackfillEnds : followJob.untilEnd;
+      await untilEnd(client.workflow.getHandle(id), { id }, { ...options, watch: true }, { client, cluster });
     },
   );
 

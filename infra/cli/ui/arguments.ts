@@ -48,6 +48,11 @@ export function durationOption(flags: string, description: string, standard?: st
   return standard === undefined ? option : option.default(duration(standard), standard);
 }
 
+/** A day, or a day with a time. */
+export function date(text: string): string {
+  return Number.isNaN(localMsOf(text)) ? refuse('not a day such as 2026-01-31, or a time such as 2026-01-31T02:15.') : text;
+}
+
 export function day(text: string): string {
   return !text.includes('T') && !Number.isNaN(localMsOf(text)) ? text : refuse('not a day such as 2026-01-31.');
 }

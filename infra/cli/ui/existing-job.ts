@@ -11,7 +11,7 @@ export async function existingJob(client: Client, id: string, types = [JOB_WORKF
       if (error.name !== 'WorkflowNotFoundError') throw error;
     });
   if (found && types.includes(found.type)) return found;
-  if (found?.type === FUXI_BACKFILL) throw new Error(`${id} is a backfill; see its jobs with: feitian job list`);
+  if (found?.type === FUXI_BACKFILL) throw new Error(`${id} is a backfill; see it with: feitian job watch ${id}`);
   if (await hasSchedule(client, id)) throw new Error(`${id} is a schedule; see its commands with: feitian job schedules --help`);
   throw new Error(`there is no job ${id}; see them with: feitian job list`);
 }

@@ -7,12 +7,12 @@ import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
-import { jobSchedules, timesWithoutRun } from '../../temporal/job-schedules.ts';
+import { jobSchedules, lastRunMs, timesWithoutRun } from '../../temporal/job-schedules.ts';
 import { runStatus } from '../../temporal/running-workflows.ts';
 import { inCluster, type Membership } from './cluster.ts';
 import { fuxiMasterOf } from './fuxi.ts';
 import { panguMasterOf } from './pangu-master.ts';
-import { localTime } from './schedule-view.ts';
+import { backfillCommand, localTime } from './schedule-view.ts';
 import { shellWords } from './shell-words.ts';
 import { shennongOf } from './shennong.ts';
 import { withTemporal } from './temporal.ts';
@@ -90,7 +90,10 @@ async function ofSchedules(client: Client): Promise<HealthProblem[]> {
       const date = localTime(document.timezone, ms);
       const isFilledBack = (await runStatus(client, `${name}-${date}`)) !== undefined;
       if (isFilledBack) continue;
-      problems.push(see(`the schedule of ${name} has not started its run of ${date}`, 'job schedules'));
+      const problem = `the schedule of ${name} has not started its run of ${date}`;
+      const waits = described.policies.overlap === 'BUFFER_ALL' && ms > lastRunMs(schedule);
+      const advice = `to make up for it: feitian ${backfillCommand(name, date, date)}`;
+      problems.push(waits ? see(`${problem}, which waits for the one before`, 'job schedules') : { problem, advice });
       break;
     }
   }

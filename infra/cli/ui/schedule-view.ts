@@ -34,6 +34,9 @@ export function shownSchedule({ name, document, described: { info, state } }: Jo
   };
 }
 
+export const backfillCommand = (name: string, from: string, to: string): string =>
+  `job schedules backfill ${name} --from ${from} --to ${to}`;
+
 const spoken = (date: string): string => date.replace('T', ' ');
 
 export const describeSchedule = ({ name, paused, next, timezone }: ShownSchedule): string =>

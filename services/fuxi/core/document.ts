@@ -277,7 +277,11 @@ const ANY_DATE = '2000-01-01';
 function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   const date = RUN_FIELDS.date.safeParse(document.date).data ?? ANY_DATE;
   const given = RUN_FIELDS.parameters.safeParse(document.parameters);
-  if (!given.success) return readJob(document);
+  if (!given.success) {
+    // Paths can look wrong too, since their placeholders are still in them.
+    const { problems } = readJob(document) as { problems: Problem[] };
+    return { ok: false, problems: problems.filter(({ path }) => path.startsWith('parameters')) };
+  }
   const values = { date, parameters: given.data ?? {} };
   const { filled, problems } = fillDocument(document, values);
   if (problems.length > 0) return { ok: false, problems };

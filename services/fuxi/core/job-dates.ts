@@ -47,18 +47,20 @@ export function dueMsOf(due: string, timezone: string, fromMs: number): number {
   return localMs - offsetAt(localMs - offsetAt(fromMs - (fromMs % MINUTE_MS)));
 }
 
-/** The dates of a schedule on these days and all between them, but no more than `max` + 1. Where clocks change, they are those of cron-calendars.ts. */
-export function datesOf(cron: Cron, fromDay: string, toDay: string, max: number): string[] {
+/** The dates of a schedule from one day or time to another, both included, but no more than `max` + 1. Where clocks change, they are those of cron-calendars.ts. */
+export function datesOf(cron: Cron, from: string, to: string, max: number): string[] {
   const dates = new Set<string>();
   const changes = new Map<number, ClockChange[]>();
-  for (let dayMs = localMsOf(fromDay); dayMs <= localMsOf(toDay) && dates.size <= max; dayMs += DAY_MS) {
+  for (let dayMs = localMsOf(from.slice(0, 10)); dayMs <= localMsOf(to) && dates.size <= max; dayMs += DAY_MS) {
     if (!runsOn(cron, dayMs)) continue;
     const year = new Date(dayMs).getUTCFullYear();
     if (!changes.has(year)) changes.set(year, clockChanges(cron.timeZone, { year, years: 1 }));
     for (const ms of cron.hours.flatMap((hour) => cron.minutes.map((minute) => dayMs + (60 * hour + minute) * MINUTE_MS))) {
       const change = changes.get(year)!.find(({ fromMs, untilMs }) => fromMs <= ms && ms < untilMs);
-      if (change && cron.hours.length < 24) dates.add(dateOf(change.untilMs));
-      else if (change?.kind !== 'missing') dates.add(dateOf(ms));
+      const isHourly = cron.hours.length === 24;
+      if (isHourly && change?.kind === 'missing') continue;
+      const date = dateOf(change && !isHourly ? change.untilMs : ms);
+      if (date >= from && date.slice(0, to.length) <= to) dates.add(date);
     }
   }
   return [...dates].slice(0, max + 1);

@@ -39,6 +39,7 @@ export function fillDocument(document: object, values: Values): { filled: object
       return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, fill(field, path === '' ? key : `${path}.${key}`)]));
     if (typeof value !== 'string' || !FILLED.test(path)) return value;
     try {
+      if (path.endsWith('.sql')) assertQuoted(value);
       return fillText(value, values, /\.command\[\d+\]$/.test(path));
     } catch (error) {
       if (!(error instanceof Mistake)) throw error;
@@ -50,6 +51,13 @@ export function fillDocument(document: object, values: Values): { filled: object
 }
 
 const FILLED = /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
+
+/** Without quotes, 2026-03-01 is the number 2022. */
+function assertQuoted(sql: string): void {
+  const bare = sql.replace(/'[^']*'|"[^"]*"|--.*|\/\*.*?\*\/|\$\$.*?\$\$/g, ' ');
+  const [found] = /(?<![${])\{date(?:[+-]\d+\w)?(?::\w+[-/.][^{}]*)?\}/.exec(bare) ?? [];
+  if (found) throw new Mistake(`has ${found} without quotes, which SQL takes for a calculation; write '${found}'`);
+}
 
 /** @param isArgument of a command. One that is only a placeholder can have any value */
 function fillText(text: string, { date, parameters }: Values, isArgument: boolean): string {

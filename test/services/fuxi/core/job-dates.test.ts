@@ -24,6 +24,7 @@ test.each([
 
 test('the dates of a backfill are the times of the schedule on both days and between them', () => {
   expect(datesOf(parseCron('15 2 * * 1-5'), '2026-01-02', '2026-01-05', 10)).toEqual(['2026-01-02T02:15', '2026-01-05T02:15']);
+  expect(datesOf(parseCron('* * * * *'), '2026-01-01T23:59', '2026-01-02T00:00', 10)).toEqual(['2026-01-01T23:59', '2026-01-02T00:00']);
   expect(datesOf(parseCron('* * * * *'), '2000-01-01', '2026-01-01', 10)).toHaveLength(11);
 });
 

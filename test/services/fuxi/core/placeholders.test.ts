@@ -49,6 +49,12 @@ test('a job that runs every hour must say for which run it waits', () => {
   expect(hourly('clean@{date}T{hour}')).toEqual(['true']);
 });
 
+test('a date in SQL needs quotes', () => {
+  const isValid = (sql: string) => parseJob({ name: 'a', tasks: { t: { run: { sql } } }, ...dated }).ok;
+  expect(['select {date}', 'select {date-1d:yyyy/MM}'].map(isValid)).toEqual([false, false]);
+  expect(isValid("select {date:yyyy}, {hour} -- it's {date}\n, '{date}'")).toBe(true);
+});
+
 test('a document without dates keeps its braces', () => {
   expect(commandOf(['awk', '{print}', '{date}', '{{a}}'])).toEqual(['awk', '{print}', '{date}', '{{a}}']);
 });
