@@ -124,8 +124,11 @@ export const metricsSuite = (cluster: () => TestCluster) =>
     describe('feitian events', () => {
       const verb = (...args: string[]) => feitian(['events', '--dir', test.dir, ...args]);
 
-      it('says so when there are none', async () => {
-        expect(await verb()).toMatchObject({ code: 0, stdout: 'no alert has fired\n' });
+      it('says that no alert has fired, and names the job that has failed', async () => {
+        expect(await verb()).toMatchObject({
+          code: 0,
+          stdout: expect.stringMatching(/^no alert has fired\n\n.* failed .*exit code 1\n$/s),
+        });
       });
 
       it('shows what Alertmanager sent, and as JSON all of it', async () => {
