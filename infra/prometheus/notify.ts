@@ -1,6 +1,7 @@
 /** Who is told of alerts, beside Shennong: the receivers in the configuration of Alertmanager. */
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
+import { SMTPS_PORT } from '../../services/shennong/jobs-contract.ts';
 
 export const notifySchema = z.object({
   /** Each is a web address, `slack:<webhook address>` or `mailto:<address>`. */
@@ -10,9 +11,6 @@ export const notifySchema = z.object({
     .optional(),
 });
 export type Notify = z.output<typeof notifySchema>;
-
-/** The only port on which Alertmanager uses TLS from the start. */
-export const SMTPS_PORT = 465;
 
 /** Beside the configuration of Alertmanager, which each start of the cluster writes anew. */
 export const NOTIFY_FILE = 'notify.json';

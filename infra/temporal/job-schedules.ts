@@ -5,14 +5,13 @@ import { type Cron, parseCron } from '../../services/base/cron.ts';
 import { cronCalendars } from '../../services/base/cron-calendars.ts';
 import { parseMs } from '../../services/base/units.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
+import type { Fields } from '../../services/fuxi/core/job-dates.ts';
 import { scheduleSchema } from '../../services/fuxi/core/run-fields.ts';
 
 export const JOB_WORKFLOW_TYPE = 'fuxiJob';
 
 const PREFIX = 'job-';
 const POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTHER', allow: 'ALLOW_ALL' } as const;
-
-type Fields = Readonly<Record<string, unknown>>;
 
 export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): ScheduleHandle => client.schedule.getHandle(PREFIX + name);
 

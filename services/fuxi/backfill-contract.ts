@@ -8,6 +8,8 @@ export const BACKFILL_DATES_MAX = 1_000;
 
 export const AT_ONCE_MAX = 100;
 
+export const backfilledJobId = (name: string, date: string): string => `${name}-${date}`;
+
 export const backfillSchema = z.strictObject({
   /** A job document. */
   job: z.looseObject({ name: z.string() }),

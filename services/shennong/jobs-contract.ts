@@ -31,6 +31,9 @@ export const jobRecordSchema = z.object({
 });
 export type JobRecord = z.output<typeof jobRecordSchema>;
 
+/** The only port on which mail has TLS from the start. Alertmanager allows no other. */
+export const SMTPS_PORT = 465;
+
 /** Who is told of the jobs of a quota group. */
 export const teamSchema = z.object({
   /** Each is a web address, `slack:<webhook address>` or `mailto:<address>`. */

@@ -1,9 +1,7 @@
 import { type JobMessage, slackText } from './core/job-message.ts';
-import type { Team } from './jobs-contract.ts';
+import { SMTPS_PORT, type Team } from './jobs-contract.ts';
 
 const SEND_MS_MAX = 20_000;
-/** The port on which mail has TLS from the start. */
-const SMTPS_PORT = 465;
 
 /** Sends one message by mail, to Slack or to a webhook. @param id the same in each try, so that a receiver can tell a repetition */
 export async function sendMessage(target: string, message: JobMessage, id: string, smtp: Team['smtp']): Promise<void> {

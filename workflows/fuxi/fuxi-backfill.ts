@@ -12,7 +12,7 @@ import {
 } from '@temporalio/workflow';
 import { codeBlock } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
-import { type BackfillProgress, backfillSchema } from '../../services/fuxi/backfill-contract.ts';
+import { type BackfillProgress, backfilledJobId, backfillSchema } from '../../services/fuxi/backfill-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
 
@@ -33,7 +33,7 @@ export async function fuxiBackfill(document: unknown): Promise<BackfillProgress>
   const left = [...dates];
   const runInTurn = async (): Promise<void> => {
     for (let date = left.shift(); date !== undefined && !isCancelled(); date = left.shift()) {
-      const workflowId = `${job.name}-${date}`;
+      const workflowId = backfilledJobId(job.name, date);
       progress.running.push(workflowId);
       show();
       await executeChild('fuxiJob', {

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { AT_ONCE_MAX, BACKFILL_DATES_MAX, type BackfillProgress, FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
-import { datesOf } from '../../../services/fuxi/core/job-dates.ts';
+import { datesOf, localTime } from '../../../services/fuxi/core/job-dates.ts';
 import { cronOf } from '../../temporal/job-schedules.ts';
 import { UsageError } from '../ui/action.ts';
 import { date, positiveNumber } from '../ui/arguments.ts';
@@ -8,7 +8,6 @@ import { showProgress } from '../ui/follow-workflow.ts';
 import type { Fields } from '../ui/job-values.ts';
 import { LinePicture } from '../ui/picture.ts';
 import { runnableSchedule } from '../ui/runnable-schedule.ts';
-import { localTime } from '../ui/schedule-view.ts';
 import { type StartOptions, startAndFollow, startWorkflow, tellEnd, withFollowing } from '../ui/start-workflow.ts';
 import { formatCount, quantity } from '../ui/units.ts';
 import { verb } from '../ui/verb.ts';

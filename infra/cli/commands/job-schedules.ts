@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
+import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import { describeValues, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
 import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
 import {
@@ -20,7 +21,7 @@ import type { Completing } from '../ui/job-document.ts';
 import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from '../ui/job-values.ts';
 import { assertMaySteer, steeredSchedule } from '../ui/may-steer.ts';
 import { assertTakesSchedules, runnableSchedule } from '../ui/runnable-schedule.ts';
-import { backfillCommand, describeSchedule, localTime, type ShownSchedule, scheduleTable, shownSchedule } from '../ui/schedule-view.ts';
+import { backfillCommand, describeSchedule, type ShownSchedule, scheduleTable, shownSchedule } from '../ui/schedule-view.ts';
 import { sendJob } from '../ui/send-job.ts';
 import { shennongOf } from '../ui/shennong.ts';
 import { type StartOptions, startAndFollow, withFollowing } from '../ui/start-workflow.ts';

@@ -21,11 +21,11 @@ interface SubmitOptions extends StartOptions {
 const withWaiting = (command: Verb): Verb =>
   command.option('--wait', 'until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show how it goes');
 
-const programOption = (standard: string): Option =>
-  new Option('--program <which>', `the programs that are beside the document now, or those that were sent (default: ${standard})`).choices([
-    'new',
-    'old',
-  ]);
+/** Of `retry` and `run-again`. @param standard which programs run without `--program` */
+function withAgainOptions(command: Verb, standard: string): Verb {
+  const about = `the programs that are beside the document now, or those that were sent (default: ${standard})`;
+  return withWaiting(command.addOption(new Option('--program <which>', about).choices(['new', 'old'])).option('--sign', 'as with submit'));
+}
 
 /** The commands that start a job. */
 export function registerSubmit(job: Command): void {
@@ -59,10 +59,8 @@ export function registerSubmit(job: Command): void {
     'retry <id>',
     'run a failed job again from the tasks that had not finished; possible for 24 hours',
     'feitian job retry wordcount-1a2b3c --watch',
-  )
-    .addOption(programOption('ask if they differ'))
-    .option('--sign', 'as with submit');
-  withWaiting(retrying).answer(async (id: string, options: SubmitOptions & AgainOptions) =>
+  );
+  withAgainOptions(retrying, 'ask if they differ').answer(async (id: string, options: SubmitOptions & AgainOptions) =>
     submit(await withTemporal(options.dir, (client, cluster) => retriedJob({ client, cluster }, id, options)), { ...options, id }),
   );
 
@@ -71,10 +69,8 @@ export function registerSubmit(job: Command): void {
     'run-again <id>',
     'start a new job with the document and the date of one that has ended',
     'feitian job run-again wordcount-1a2b3c --watch',
-  )
-    .addOption(programOption('new'))
-    .option('--sign', 'as with submit');
-  withWaiting(repeating).answer(async (id: string, options: SubmitOptions & AgainOptions) =>
+  );
+  withAgainOptions(repeating, 'new').answer(async (id: string, options: SubmitOptions & AgainOptions) =>
     submit(await withTemporal(options.dir, (client, cluster) => repeatedJob({ client, cluster }, id, options)), options),
   );
 }

@@ -1,7 +1,9 @@
 /** What `feitian health` looks at. Causes come before what follows from them, and what can't be seen is a problem too. */
 import type { Client } from '@temporalio/client';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { backfilledJobId } from '../../../services/fuxi/backfill-contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import { LEDGER_LIMIT_MAX } from '../../../services/pangu/healing-contract.ts';
 import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
 import { attachCluster } from '../../cluster/launch.ts';
@@ -12,7 +14,7 @@ import { runStatus } from '../../temporal/running-workflows.ts';
 import { inCluster, type Membership } from './cluster.ts';
 import { fuxiMasterOf } from './fuxi.ts';
 import { panguMasterOf } from './pangu-master.ts';
-import { backfillCommand, localTime } from './schedule-view.ts';
+import { backfillCommand } from './schedule-view.ts';
 import { shellWords } from './shell-words.ts';
 import { shennongOf } from './shennong.ts';
 import { withTemporal } from './temporal.ts';
@@ -88,7 +90,7 @@ async function ofSchedules(client: Client): Promise<HealthProblem[]> {
     if (described.state.paused) continue;
     for (const ms of await timesWithoutRun(client, schedule, Date.now() - DAY_MS, Date.now() - START_MS_MAX)) {
       const date = localTime(document.timezone, ms);
-      const isFilledBack = (await runStatus(client, `${name}-${date}`)) !== undefined;
+      const isFilledBack = (await runStatus(client, backfilledJobId(name, date))) !== undefined;
       if (isFilledBack) continue;
       const problem = `the schedule of ${name} has not started its run of ${date}`;
       const waits = described.policies.overlap === 'BUFFER_ALL' && ms > lastRunMs(schedule);

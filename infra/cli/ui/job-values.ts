@@ -1,12 +1,12 @@
 /** What the command line adds to a job document: `--set`, `--date`, and who submits it. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { isDated } from '../../../services/fuxi/core/job-dates.ts';
+import { type Fields, isDated } from '../../../services/fuxi/core/job-dates.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { UsageError } from './action.ts';
 import { commandIdentity } from './identity.ts';
 import { userName } from './user-name.ts';
 
-export type Fields = Readonly<Record<string, unknown>>;
+export type { Fields };
 
 export interface ValueOptions {
   set?: Record<string, string>;

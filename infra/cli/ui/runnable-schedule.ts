@@ -3,7 +3,7 @@ import type { JobSchedule } from '../../temporal/job-schedules.ts';
 import { asTyped, UsageError } from './action.ts';
 import { steeredSchedule } from './may-steer.ts';
 import { presentPrograms } from './present-programs.ts';
-import type { JobSource } from './send-job.ts';
+import { APPLY_AGAIN, type JobSource } from './send-job.ts';
 import type { Temporal } from './temporal.ts';
 
 export function assertTakesSchedules({ requireSubmitter }: ClusterInfo): void {
@@ -20,8 +20,7 @@ export async function runnableSchedule(at: Temporal, name: string): Promise<JobS
   const source = schedule.described.action.memo?.source as JobSource | undefined;
   const { state, isEdited } = await presentPrograms({ document: schedule.document, source }, at.cluster.name);
   if (state === 'changed' || isEdited) {
-    const advice = 'to change that, use `feitian job apply` or `feitian job schedule` again';
-    process.stderr.write(asTyped(`feitian: the files of ${name} have changed, but its schedule has them as they were; ${advice}\n`));
+    process.stderr.write(asTyped(`feitian: the files of ${name} have changed, but its schedule has them as they were; ${APPLY_AGAIN}\n`));
   }
   return schedule;
 }

@@ -1,4 +1,4 @@
-import { withDate } from '../../../services/fuxi/core/job-dates.ts';
+import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
 import { renderTable } from './table.ts';
 import { quantity } from './units.ts';
@@ -18,8 +18,6 @@ export interface ShownSchedule {
 }
 
 const NEXT_MAX = 3;
-
-export const localTime = (timezone: unknown, atMs: number): string => (withDate({ timezone }, atMs) as { date: string }).date;
 
 export function shownSchedule({ name, document, described: { info, state } }: JobSchedule): ShownSchedule {
   const { schedule, timezone = 'UTC' } = document as { schedule?: { cron: string }; timezone?: string };

@@ -27,13 +27,14 @@ export async function sendJob(file: string, dir: string, complete: Completing): 
   return { document: await sendPrograms(packed, dir), source };
 }
 
+export const APPLY_AGAIN = 'to change that, use `feitian job apply` or `feitian job schedule` again';
+
 /** Whoever mends a job by hand may forget its schedule. */
 export async function warnOfOldSchedule(client: Client, document: Fields): Promise<void> {
   const workOf = ({ tasks, pipes, programs }: Fields): string => JSON.stringify([tasks, pipes, programs]);
   const schedule = await findSchedule(client, document.name as string);
   if (!schedule || workOf(schedule.document) === workOf(document)) return;
-  const advice = 'to change that, use `feitian job apply` or `feitian job schedule` again';
-  process.stderr.write(asTyped(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${advice}\n`));
+  process.stderr.write(asTyped(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${APPLY_AGAIN}\n`));
 }
 
 /** @returns the document as it is submitted */

@@ -26,7 +26,7 @@ import { dateOf, isDated, localMsOf } from './job-dates.ts';
 import { isObject } from './object-path.ts';
 import { splitPartitions } from './partition-task.ts';
 import { fillDocument, variablesOf } from './placeholders.ts';
-import { type After, isSeveralTimesADay, RUN_FIELDS, timeSchema } from './run-fields.ts';
+import { type After, isSeveralTimesADay, RUN_FIELDS, runFieldsSchema, timeSchema } from './run-fields.ts';
 import { INSTANCES_IN_JOB_MAX } from './shards.ts';
 import { isShared } from './shared-path.ts';
 import { parseSort, splitSort } from './sort-task.ts';
@@ -287,10 +287,11 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   if (problems.length > 0) return { ok: false, problems };
   const parsed = readJob(filled);
   if (!parsed.ok) return parsed;
-  const { after, due, schedule, timezone = 'UTC' } = jobSchema.parse(filled);
+  const { after, due, schedule, timezone = 'UTC' } = runFieldsSchema.parse(filled);
   const job: Job = { ...parsed.job, date: dateOf(localMsOf(date)), ...(due === undefined ? {} : { due: { at: due, timezone } }) };
   if (given.data) job.parameters = given.data as Record<string, string>;
-  for (const task of Object.values(job.tasks)) task.variables = variablesOf(values);
+  const variables = variablesOf(values);
+  for (const task of Object.values(job.tasks)) task.variables = variables;
   if (!after) return { ok: true, job };
   const unclear = schedule && isSeveralTimesADay(schedule.cron) ? after.jobs.findIndex((each) => !each.includes('@')) : -1;
   if (unclear >= 0) {

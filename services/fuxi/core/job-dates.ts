@@ -12,7 +12,7 @@ const DAY_MS = 86_400_000;
 /** Only a document with one of these has a date and placeholders. In any other, `{date}` is plain text. */
 const FIELDS = ['after', 'date', 'due', 'parameters', 'schedule', 'timezone'];
 
-type Fields = Readonly<Record<string, unknown>>;
+export type Fields = Readonly<Record<string, unknown>>;
 
 export const isDated = (document: unknown): document is Fields =>
   typeof document === 'object' && document !== null && FIELDS.some((field) => Object.hasOwn(document, field));
@@ -27,12 +27,16 @@ export function localMsOf(date: string): number {
 
 export const dateOf = (localMs: number): string => new Date(localMs).toISOString().slice(0, 16);
 
+/** The date of a moment. @param timezone as a document has it; UTC if it is no time zone */
+export function localTime(timezone: unknown, atMs: number): string {
+  const zone = typeof timezone === 'string' && isTimeZone(timezone) ? timezone : 'UTC';
+  return dateOf(atMs + offsetOf(zone)(atMs));
+}
+
 /** Gives a document that needs a date the one of this moment, unless it has one. */
 export function withDate(document: unknown, atMs: number): unknown {
   if (!isDated(document) || document.date !== undefined) return document;
-  const { timezone } = document;
-  const zone = typeof timezone === 'string' && isTimeZone(timezone) ? timezone : 'UTC';
-  return { ...document, date: dateOf(atMs + offsetOf(zone)(atMs)) };
+  return { ...document, date: localTime(document.timezone, atMs) };
 }
 
 /** When a job must be done. @param due a time such as `3h`, or the next `06:00` @param fromMs when it was to start */

@@ -76,6 +76,9 @@ export const RUN_FIELDS = {
     .optional(),
 };
 
+/** Reads only these fields of a document. */
+export const runFieldsSchema = z.object(RUN_FIELDS);
+
 /** What a job waits for. */
 export interface After {
   /** Each must have succeeded for a date that begins so, and without other values of these parameters. */
