@@ -50,10 +50,13 @@ import { createClaimRepair } from './pangu/claim-repair.ts';
 import { createDrainStep } from './pangu/drain-step.ts';
 import { createPlanWork } from './pangu/plan-work.ts';
 import { createRepairStep } from './pangu/repair-step.ts';
+import { createRdsActivities } from './rds/index.ts';
+import type { createPrepareDatabaseNode } from './rds/prepare-node.ts';
+import type { RdsServices } from './rds/services.ts';
 
 /** Activities on the task queue `feitian`. Any worker can run them. */
 export function createActivities(
-  services: FuxiServices & DayuServices & NodeServices & BackupServices & OssServices & AceServices & OdpsServices,
+  services: FuxiServices & DayuServices & NodeServices & BackupServices & OssServices & AceServices & OdpsServices & RdsServices,
 ) {
   return {
     planJob: createPlanJob(services),
@@ -100,6 +103,7 @@ export function createActivities(
     releaseBeside: createReleaseBeside(services),
     ossStep: createOssStep(services),
     planQuery: createPlanQuery(services),
+    ...createRdsActivities(services),
   };
 }
 export type Activities = ReturnType<typeof createActivities>;
@@ -111,4 +115,5 @@ export interface NodeActivities {
   deploy: ReturnType<typeof createDeploy>;
   removeApplication: ReturnType<typeof createRemoveApplication>;
   observe: ReturnType<typeof createObserve>;
+  prepareDatabaseNode: ReturnType<typeof createPrepareDatabaseNode>;
 }

@@ -5,6 +5,7 @@ import { createObserve } from '../activities/dayu/observe.ts';
 import { createRemoveApplication } from '../activities/dayu/remove-application.ts';
 import { createRunBatch } from '../activities/fuxi/run-batch.ts';
 import type { NodeActivities } from '../activities/index.ts';
+import { createPrepareDatabaseNode } from '../activities/rds/prepare-node.ts';
 import { createLogger } from '../services/base/log.ts';
 import type { RoleConfig, RunningRole } from '../services/base/role.ts';
 import type { InstancesUse } from '../services/dayu/agent/agent.ts';
@@ -12,6 +13,7 @@ import { startDayuAgent } from '../services/dayu/agent/server.ts';
 import { tuboQueue } from '../services/fuxi/contract.ts';
 import { startTubo, type Tubo } from '../services/fuxi/tubo/server.ts';
 import { tellNode } from '../services/shennong/client.ts';
+import { databasePrograms } from './setup/database-programs.ts';
 import { connectWorker } from './temporal/connect-worker.ts';
 import { runUntilStopped } from './temporal/run-worker.ts';
 import { prepareRuntime } from './temporal/runtime.ts';
@@ -44,6 +46,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     removeApplication: createRemoveApplication(agent),
     observe: createObserve(agent),
     leaveTubo: createLeaveTubo(tubo),
+    prepareDatabaseNode: createPrepareDatabaseNode(databasePrograms(node.id)),
   };
   const worker = await Worker.create({
     connection,

@@ -20,6 +20,7 @@ import { SHENNONG_SERVICE, shennongService } from '../services/shennong/contract
 import { startReportingBackups } from './backup/report-backups.ts';
 import { createBackupSources } from './backup/sources.ts';
 import { createNodeProvider } from './node-provider.ts';
+import { startCaringForDatabases } from './temporal/care-for-databases.ts';
 import { startCleaningEndedJobs } from './temporal/clean-ended-jobs.ts';
 import { startCleaningFailedJobs } from './temporal/clean-failed-jobs.ts';
 import { startCleaningSentPrograms } from './temporal/clean-sent-programs.ts';
@@ -85,6 +86,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       shennong: member.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`),
       backupSources,
       kuafu: member.kuafu,
+      nuwaServers: config.nuwa,
       ...nodeServices,
       ...(submitters ? { submitters } : {}),
       ...(config.guard ? { pushers: { guard: config.guard, cluster } } : {}),
@@ -95,6 +97,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
   const backups = startReportingBackups({ nuwa: member.nuwa, client, log });
   const cleaning = [
+    startCaringForDatabases({ nuwa: member.nuwa, kuafu: member.kuafu, pangu, client, log }),
     startDailyOssWork({ ossWork, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
     startCleaningFailedJobs({ pangu, log }),

@@ -16,3 +16,7 @@ export { ossCompact, ossEmpty, ossImport, ossLifecycle } from './oss/work.ts';
 export { panguBalance } from './pangu/balance.ts';
 export { panguDrain } from './pangu/drain.ts';
 export { panguRepair } from './pangu/repair.ts';
+export { rdsChange, rdsSwitchover } from './rds/change.ts';
+export { rdsCreate, rdsRestore } from './rds/create.ts';
+export { rdsRemove } from './rds/remove.ts';
+export { rdsUpgrade } from './rds/upgrade.ts';

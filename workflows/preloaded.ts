@@ -19,6 +19,8 @@ import * as fuxiSortOptions from '../services/fuxi/core/sort-options.ts';
 import * as fuxiGroups from '../services/fuxi/groups-contract.ts';
 import * as ossWork from '../services/oss/work-contract.ts';
 import * as panguWork from '../services/pangu/work-contract.ts';
+import * as rds from '../services/rds/contract.ts';
+import * as rdsWork from '../services/rds/work-contract.ts';
 import * as tables from '../services/tables/contract.ts';
 
 for (const module of [
@@ -36,6 +38,8 @@ for (const module of [
   fuxiSortOptions,
   ossWork,
   panguWork,
+  rds,
+  rdsWork,
   tables,
 ])
   Object.freeze(module);

@@ -1,9 +1,9 @@
 /** The launcher's part of a backup: copies the database of its Temporal server, and takes a snapshot of Postgres at the same moment. */
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
 import type { Layout } from '../cluster/layout.ts';
 import type { Supervisor } from '../cluster/supervisor.ts';
-import { connectForBackup, prepareTransaction } from './connect.ts';
 import { copyStopped } from './copy-stopped.ts';
 
 /** The database and its write-ahead log. SQLite recreates the third file, `-shm` (https://sqlite.org/walformat.html). */

@@ -2,12 +2,13 @@
  * Writes our tables into a backup, all in the state of one moment: a single transaction reads them while others keep writing. Each table becomes
  * a gzipped file in the text format of `copy`. This needs no Postgres program, so it works with any server.
  */
+
+import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
 import { gzipped, storeFile, storeLines } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import type { DatabaseDump, Parts, TableDump } from '../../services/backup/core/manifest.ts';
 import { CHUNKS_TO_SAVE, type ChunkToSave } from '../../services/pangu/client.ts';
 import { ClusterError } from '../errors.ts';
-import { connectForBackup, prepareTransaction } from './connect.ts';
 import { migratedTo, readMigrations, type Sql } from './migrations.ts';
 import { countRows, RowCounter, type TableCount } from './table-text.ts';
 

@@ -8,13 +8,13 @@
 
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
 import { BackupError, gunzipped, readStored } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import type { DatabaseDump, TableDump } from '../../services/backup/core/manifest.ts';
 import { quantity } from '../../services/base/units.ts';
 import { MIGRATION_LOCK } from '../database.ts';
 import { ClusterError } from '../errors.ts';
-import { connectForBackup, prepareTransaction } from './connect.ts';
 import { columnList, countTable, type DumpProgress, nameOf, quoted } from './dump-database.ts';
 import { applyMigrations, type Migrations, prepareMigrations, readMigrations, type Sql } from './migrations.ts';
 import { countRows, RowCounter } from './table-text.ts';

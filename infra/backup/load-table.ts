@@ -1,8 +1,9 @@
 /** Loads one table of a dump next to the one in use, so that you can look at its rows and copy some of them back. */
+
+import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import type { TableDump } from '../../services/backup/core/manifest.ts';
 import { ClusterError } from '../errors.ts';
-import { connectForBackup, prepareTransaction } from './connect.ts';
 import { nameOf, quoted } from './dump-database.ts';
 import { loadTable } from './load-database.ts';
 

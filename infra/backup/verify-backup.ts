@@ -6,6 +6,7 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connectForBackup } from '../../services/archive/connect.ts';
 import { BackupError, openStore, readLines } from '../../services/backup/client.ts';
 import { isLeftOut, type Manifest } from '../../services/backup/core/manifest.ts';
 import { silentLogger } from '../../services/base/log.ts';
@@ -22,7 +23,6 @@ import { openIdentity } from '../../services/zhongkui/client.ts';
 import { EXIT_INTERRUPTED } from '../cli/ui/interrupt.ts';
 import { useCommandTls } from '../cli/ui/machine-tls.ts';
 import { deleteClusterData, startCluster, stopCluster } from '../cluster/launch.ts';
-import { connectForBackup } from './connect.ts';
 import { chunksToSave } from './dump-database.ts';
 import { type RestoreStep, restoreCluster } from './restore-cluster.ts';
 import { writeStored } from './write-stored.ts';

@@ -23,6 +23,7 @@ const GROUPS: Record<string, () => Promise<{ register(program: Command): void }>
   sql: () => import('./commands/sql.ts'),
   dayu: () => import('./commands/dayu.ts'),
   app: () => import('./commands/app.ts'),
+  rds: () => import('./commands/rds.ts'),
   archive: () => import('./commands/archive.ts'),
   dashboards: () => import('./commands/dashboards.ts'),
   migrate: () => import('./commands/migrate.ts'),

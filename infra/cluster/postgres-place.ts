@@ -29,10 +29,11 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { isDatabaseEntry } from '../../services/archive/database-facts.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 import { publicDirectory } from '../setup/postgres.ts';
 import { canEnter, type UserIds } from '../setup/postgres-user.ts';
-import { runProgram } from '../setup/run-program.ts';
 import { isMountPoint } from './mount-point.ts';
 
 /** Enough for a database of some gigabytes on a slow disk. */
@@ -204,9 +205,6 @@ export async function restorePlace(directory: string): Promise<string> {
   const path = join(directory, 'postgres');
   return (await isMountPoint(path)) ? path : directory;
 }
-
-/** Whether an entry at the top of a data directory belongs to the database. The others are those of restores, and of the file system. */
-export const isDatabaseEntry = (name: string): boolean => !name.startsWith('postgres.') && name !== 'lost+found';
 
 /**
  * Replaces the data in a mount point by the restored database that lies in it:

@@ -4,11 +4,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@temporalio/client';
 import { messageOf } from '../../services/base/errors.ts';
 import type { TemporalConfig } from '../../services/base/role.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import { DAYU_SEARCH_ATTRIBUTES } from '../../services/dayu/contract.ts';
 import { SEARCH_ATTRIBUTES as FUXI_SEARCH_ATTRIBUTES } from '../../services/fuxi/contract.ts';
 import { type StorageMark, storageMarkSchema } from '../../services/pangu/core/storage-mark.ts';
 import { ClusterError } from '../errors.ts';
-import { runProgram } from '../setup/run-program.ts';
 import { writePrivateFile } from './private-file.ts';
 
 export interface TemporalPorts {

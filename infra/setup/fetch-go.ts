@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { runProgram } from '../../services/base/run-program.ts';
 import type { Way } from './fetch.ts';
-import { runProgram } from './run-program.ts';
 
 /** A build took six minutes on two cores. */
 const BUILD_MS_MAX = 20 * 60_000;

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../services/base/errors.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import type { Way } from './fetch.ts';
-import { runProgram } from './run-program.ts';
 
 const PYTHONS = ['python3', 'python'];
 const DOWNLOAD_MS_MAX = 5 * 60_000;

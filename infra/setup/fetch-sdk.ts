@@ -3,8 +3,8 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '../../services/base/errors.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import type { Way } from './fetch.ts';
-import { runProgram } from './run-program.ts';
 
 /** Without a network, give up after this time without a first byte, so that the start is not delayed. */
 const FIRST_BYTES_MS_MAX = 6_000;

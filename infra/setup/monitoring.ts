@@ -4,9 +4,9 @@
  */
 import { access, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { runProgram } from '../../services/base/run-program.ts';
 import type { Environment } from '../temporal-config.ts';
 import { onPath } from './on-path.ts';
-import { runProgram } from './run-program.ts';
 
 export type MonitoringProgram = 'prometheus' | 'alertmanager' | 'grafana';
 

@@ -1,10 +1,7 @@
+import { runProgram, type UserIds } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
-import { runProgram } from './run-program.ts';
 
-export interface UserIds {
-  uid: number;
-  gid: number;
-}
+export type { UserIds };
 
 const USER = 'postgres';
 

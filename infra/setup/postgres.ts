@@ -8,9 +8,9 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { messageOf } from '../../services/base/errors.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 import { postgresUser, type UserIds } from './postgres-user.ts';
-import { runProgram } from './run-program.ts';
 
 export interface PostgresPrograms {
   initdb: string;

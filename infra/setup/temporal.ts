@@ -3,6 +3,7 @@
  * works. If the program is in one of these places, no network is needed.
  */
 import { join } from 'node:path';
+import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 import type { Environment } from '../temporal-config.ts';
 import { cacheDirectory } from './cache-directory.ts';
@@ -12,7 +13,6 @@ import { fetchWithPip } from './fetch-pip.ts';
 import { fetchWithSdk } from './fetch-sdk.ts';
 import { onPath } from './on-path.ts';
 import { cachedProgram, type Program, runs } from './place-program.ts';
-import { runProgram } from './run-program.ts';
 
 const CLI: Program = {
   name: 'temporal',

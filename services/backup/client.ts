@@ -8,6 +8,7 @@ import { S3Store } from './s3-store.ts';
 
 export { gunzipped, gzipped, readLines, storeLines } from './indexes.ts';
 export { type LastBackup, readLastBackup, writeLastBackup } from './last-backup.ts';
+export { PanguStore } from './pangu-store.ts';
 export { isWrongPlace } from './place-failure.ts';
 export * from './sets.ts';
 export { readStored, storeFile } from './stored-files.ts';
@@ -16,6 +17,14 @@ export { BackupError, DirectoryStore, directoryOf };
 /** Opens the store at an address. Errors: BadStore. */
 export const openStore = (address: string): BackupStore =>
   isS3(address) ? new S3Store(parseS3Address(address)) : new DirectoryStore(directoryOf(address));
+
+/** The address of a store within another one. */
+export function addressBelow(address: string, name: string): string {
+  if (!isS3(address)) return resolve(directoryOf(address), name);
+  const url = new URL(address);
+  url.pathname = `${url.pathname.replace(/\/+$/, '')}/${name}`;
+  return url.href;
+}
 
 /** Makes a user's address absolute, because other processes have other working directories. Errors: BadStore. */
 export function storeAddress(given: string): string {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import type { AddressInfo, Server } from 'node:net';
+import { type AddressInfo, createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { reachableHost } from './reachable-host.ts';
 
@@ -29,4 +29,13 @@ export async function listenAt(server: Server, listen: string, onPortTaken?: () 
     }
     await delay(LOOK_MS);
   }
+}
+
+/** At every address of this machine. */
+export function isPortFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => resolve(false));
+    server.listen(port, () => server.close(() => resolve(true)));
+  });
 }

@@ -1,13 +1,20 @@
-import { type Logger as PinoLogger, pino } from 'pino';
+import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino';
 
 /** Log lines are an event name plus fields: `log.info({ chunk, bytes }, 'chunk.sealed')`. */
 export type Logger = PinoLogger;
 
-export function createLogger(fields: Record<string, unknown>, level: string = levelOf(process.env.FEITIAN_LOG_LEVEL)): Logger {
+export function createLogger(
+  fields: Record<string, unknown>,
+  level: string = levelOf(process.env.FEITIAN_LOG_LEVEL),
+  writer?: DestinationStream,
+): Logger {
   // Without this serializer an Error would be logged as `{}`, because its properties are not enumerable.
   const serializers = { error: pino.stdSerializers.err };
-  return pino({ level, base: { pid: process.pid, ...fields }, timestamp: pino.stdTimeFunctions.isoTime, serializers });
+  return pino({ level, base: { pid: process.pid, ...fields }, timestamp: pino.stdTimeFunctions.isoTime, serializers }, writer);
 }
+
+/** Standard output for a process that must go on while its disk hangs. Lines wait in memory meanwhile, and are dropped when that is full. */
+export const createWriter = (): DestinationStream => pino.destination({ sync: false, maxLength: 16 * 1_048_576 }).on('error', () => {});
 
 /** `given`: FEITIAN_LOG_LEVEL. Container setups often pass variables without a value. */
 export function levelOf(given: string | undefined): string {

@@ -1,3 +1,6 @@
-/** Functions for other services and the command line: creating packages and uploading them to Pangu. */
-export { packDirectory } from './package/pack.ts';
+/** Functions for other services and the command line: packages, the records of volumes, and what the routers read. */
+export { ServiceEntry } from './agent/service-entry.ts';
+export { childrenOf, parseSet } from './agent/volume-sets.ts';
+export { Routes } from './master/routes.ts';
+export { packDescriptor, packDirectory } from './package/pack.ts';
 export { uploadPackage } from './package/upload.ts';

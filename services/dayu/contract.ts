@@ -48,6 +48,8 @@ export type Problem = z.infer<typeof problemSchema>;
 
 export const DAYU_MASTER_SERVICE = 'dayu-master';
 export const DAYU_AGENT_SERVICE = 'dayu-agent';
+/** The variable in which a built-in role gets its `RoleConfig`, as JSON. */
+export const BUILT_IN_CONFIG = 'FEITIAN_BUILT_IN';
 /** File name of the descriptor in a package. */
 export const DESCRIPTOR_FILE = 'dayu.json';
 /** Directory for packages in Pangu. Each file is named by the SHA-256 of the archive in hex. */
@@ -93,6 +95,8 @@ export const healthSchema = z.strictObject({
   timeoutMs: milliseconds(2_000),
   /** A healthy instance becomes unhealthy after this many failures in a row. */
   failuresMax: z.int().min(1).max(100).default(2),
+  /** A process that has been healthy, and then passes no check for this long, is killed and started again. @default never */
+  killAfterMs: z.int().min(1).max(3_600_000).optional(),
 });
 
 /** Numbers of instances, by role. */
@@ -102,6 +106,8 @@ export type Instances = z.output<typeof instancesSchema>;
 export const roleSchema = z.strictObject({
   /** Runs in the release's directory, in its own process group. */
   command: z.array(z.string().min(1)).min(1, 'must name a program'),
+  /** For parts of Feitian, such as databases: `command` has the arguments of the node's own `feitian`, which acts with the key of the node. */
+  builtIn: z.literal(true).optional(),
   environment: z.record(variable, z.string()).default({}),
   /**
    * Ports by name; 0 chooses a free one. The port `http` is passed to the instance in the variable `PORT_HTTP`. The first port is also passed in `PORT`, and

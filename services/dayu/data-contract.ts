@@ -11,6 +11,8 @@ export const variable = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'must be th
 export const volumesSchema = z.record(
   z.string().regex(/^[a-z][a-z0-9_]{0,31}$/, 'must be 1 to 32 lower-case letters, digits and "_"'),
   z.strictObject({
+    /** False: the files are only on their node, and an instance on another node begins without them. @default true */
+    copies: z.boolean().optional(),
     /** Time between two copies to Pangu. If the node is lost, the instance starts elsewhere with the last copy. */
     copyEveryMs: z.int().min(1_000).max(86_400_000).default(60_000),
   }),

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { freePort } from '../../infra/cluster/ports.ts';
-import { runProgram } from '../../infra/setup/run-program.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import type { BenchOptions, Row } from './main.ts';
 
 /**

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runbookOf } from '../../dashboards/alerts/alert.ts';
 import { ALERT_GROUPS } from '../../dashboards/alerts/index.ts';
 import { RUNBOOKS, writeRules } from '../../dashboards/rules.ts';
-import { runProgram } from '../../infra/setup/run-program.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import { skipWithout } from '../helpers/programs.ts';
 import { ALERT_CASES, type AlertCase } from './alert-cases.ts';
 import { declaredNames, feitianNames } from './names.ts';

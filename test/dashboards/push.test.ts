@@ -6,7 +6,7 @@ import { DASHBOARDS } from '../../dashboards/index.ts';
 import { DATASOURCE } from '../../dashboards/panels.ts';
 import { pushDashboards } from '../../dashboards/push.ts';
 import { isFree } from '../../infra/cluster/ports.ts';
-import { runProgram } from '../../infra/setup/run-program.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 
 /**
  * The part of Grafana's HTTP API that a push speaks to, as its reference tells it: what lacks credentials is 401, what is not there is 404, a folder

@@ -12,7 +12,7 @@ import { roleConfigs } from '../../infra/config.ts';
 import { isRoleName, ROLES, type RoleName } from '../../infra/roles.ts';
 import { roleGrants } from '../../infra/security/role-grants.ts';
 import { ALL_SETTINGS } from '../../infra/settings.ts';
-import { runProgram } from '../../infra/setup/run-program.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import { createGuard, NO_REVOCATIONS, openIdentity, readTrustFile, trustOf } from '../../services/zhongkui/client.ts';
 import { skipWithout } from '../helpers/programs.ts';
 import { challengeOf } from '../services/zhongkui/stage.ts';

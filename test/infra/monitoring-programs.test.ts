@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { localAlertmanagerConfig, localPrometheusConfig } from '../../infra/prometheus/local.ts';
 import { findMonitoring, grafanaHome, grafanaServer } from '../../infra/setup/monitoring.ts';
-import { runProgram } from '../../infra/setup/run-program.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import { isInstalled, skipWithout } from '../helpers/programs.ts';
 
 let here: string;

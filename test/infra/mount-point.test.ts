@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { contentsOf, isMountPoint } from '../../infra/cluster/mount-point.ts';
 import { finishRestore, putInPlace, RESTORED, replaceContents } from '../../infra/cluster/postgres-place.ts';
 import { removeTree } from '../../infra/cluster/remove-tree.ts';
-import { runProgram } from '../../infra/setup/run-program.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 
 const canMount = process.getuid?.() === 0 && process.platform === 'linux';
 if (!canMount) console.warn('skipped: databases on a disk of their own, since only root on Linux can mount one');

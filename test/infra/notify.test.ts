@@ -12,7 +12,7 @@ import type { Notify } from '../../infra/prometheus/notify.ts';
 import { copyPassword, withPasswordCopy } from '../../infra/prometheus/smtp-password.ts';
 import { sendTestMessages, type TestMessage } from '../../infra/prometheus/test-message.ts';
 import { findMonitoring } from '../../infra/setup/monitoring.ts';
-import { runProgram } from '../../infra/setup/run-program.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import { certificateFor } from '../helpers/certificate.ts';
 import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import postgres from 'postgres';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { bringDataHome, finishRestore, removePlacedData } from '../../infra/cluster/postgres-place.ts';
-import { runProgram } from '../../infra/setup/run-program.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import { startPostgres } from './start-postgres.ts';
 
 let base: string;

@@ -6,11 +6,11 @@ import { shapeOf } from '../../infra/cluster/options.ts';
 import { adoptRun, type ProcessSpec } from '../../infra/cluster/process-run.ts';
 import { afterDeath } from '../../infra/cluster/restart-policy.ts';
 import { SupervisedProcess } from '../../infra/cluster/supervised-process.ts';
-import { runProgram } from '../../infra/setup/run-program.ts';
 import { acquireLock, lockHolder } from '../../services/base/file-lock.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { processStartTime } from '../../services/base/process.ts';
 import { seededRandom } from '../../services/base/random.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 
 let dir: string;
 const supervised: SupervisedProcess[] = [];

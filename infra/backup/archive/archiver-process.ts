@@ -1,13 +1,13 @@
 /** The archiver as a process of a local cluster. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Archiver } from '../../../services/archive/archiver.ts';
 import { openStore } from '../../../services/backup/client.ts';
 import { createLogger } from '../../../services/base/log.ts';
 import { STOP_TIERS } from '../../cluster/plan.ts';
 import type { ProcessMessage, ProcessSpec } from '../../cluster/process-run.ts';
 import type { StartContext } from '../../cluster/start-context.ts';
 import { postgresUser } from '../../setup/postgres-user.ts';
-import { Archiver } from './archiver.ts';
 import { readArchiveSettings, writeArchiveSettings } from './settings.ts';
 import { writeArchiveStatus } from './status.ts';
 
@@ -50,7 +50,7 @@ export async function runArchiver(env: Readonly<Record<string, string | undefine
     dataDir: join(clusterDir, 'postgres'),
     runAs: await postgresUser(),
     store: openStore(settings.directory),
-    keepMs: settings.keepMs,
+    keepMs: () => settings.keepMs,
     ...(settings.series ? { series: settings.series } : {}),
     onSeries: (series) => {
       // Archiving may have been switched off meanwhile.

@@ -9,17 +9,13 @@
  * If `postgres` is a mount point, all of this happens in it, because a mount point cannot be renamed.
  */
 
-import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
-import { chown, lstat, mkdir, rm, writeFile } from 'node:fs/promises';
+import { lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { createGunzip } from 'node:zlib';
-import { extract } from 'tar';
-import { readJson } from '../../../services/backup/client.ts';
+import { ArchiveError } from '../../../services/archive/contract.ts';
+import { type Span, spanFor } from '../../../services/archive/moments.ts';
+import { readSeries } from '../../../services/archive/stored-series.ts';
+import { unpackBase } from '../../../services/archive/unpack-base.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
-import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 import { quantity } from '../../../services/base/units.ts';
 import { formatTime } from '../../cli/ui/units.ts';
@@ -41,12 +37,7 @@ import {
 } from '../../cluster/postgres-place.ts';
 import { readRecord } from '../../cluster/record.ts';
 import { postgresPrograms } from '../../setup/postgres.ts';
-import type { UserIds } from '../../setup/postgres-user.ts';
-import { baseManifestSchema, FILES, MANIFEST } from './base-backup.ts';
-import { ArchiveError } from './errors.ts';
-import { type Span, spanFor } from './moments.ts';
 import { replay } from './replay.ts';
-import { prefixOf, readSeries } from './stored-series.ts';
 
 export interface RestoreMomentOptions {
   /** Directory of a stopped cluster. Its `postgres` may be missing. */
@@ -100,7 +91,7 @@ export async function restoreMoment(options: RestoreMomentOptions): Promise<Rest
   };
   try {
     onStep(`unpacking the base backup ${span.base.id}`);
-    await unpack(store, span, home.dataDir, programs.runAs);
+    await unpackBase(store, span, home.dataDir, programs.runAs);
     onStep(`replaying up to ${quantity(span.segments.length, 'file')} of the log`);
     const logs = join(clusterDir, 'logs');
     await mkdir(logs, { recursive: true, mode: 0o700 });
@@ -132,28 +123,6 @@ async function assertDown(clusterDir: string): Promise<void> {
   const isUp = (await lockHolder(lockFile)) !== undefined || (await readRecord(recordFile)) !== undefined;
   if (isUp)
     throw new ArchiveError('NotPossible', `the cluster in ${clusterDir} is running, or was killed; stop it first with: feitian down`);
-}
-
-async function unpack(store: BackupStore, { series, base }: Span, dataDir: string, runAs: UserIds | undefined): Promise<void> {
-  const prefix = `${prefixOf(series.id)}base/${base.id}/`;
-  const { files } = (await readJson(store, `${prefix}${MANIFEST}`, baseManifestSchema))!;
-  await mkdir(dataDir, { recursive: true, mode: 0o700 });
-  const owner = runAs ? { uid: runAs.uid, gid: runAs.gid } : {};
-  try {
-    await pipeline(Readable.from(store.get(`${prefix}${FILES}`)), createGunzip(), extract({ cwd: dataDir, strict: true, ...owner }));
-    for (const { path, bytes, sha256 } of files) {
-      const hash = createHash('sha256');
-      await pipeline(createReadStream(join(dataDir, path)), hash);
-      if (hash.digest('hex') !== sha256) throw new ArchiveError('Damaged', `${path} (${bytes} bytes) has changed since it was stored`);
-    }
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).syscall !== undefined)
-      throw new ArchiveError('NotPossible', `the database cannot be written to ${dataDir}: ${messageOf(cause)}`, { cause });
-    const why = hasCode(cause, 'Damaged') ? cause.reason : messageOf(cause);
-    throw new ArchiveError('Damaged', `the base backup ${prefix} cannot be used: ${why}`, { cause });
-  }
-  await writeFile(join(dataDir, 'recovery.signal'), '', { mode: 0o600 });
-  if (runAs) for (const path of [dataDir, join(dataDir, 'recovery.signal')]) await chown(path, runAs.uid, runAs.gid);
 }
 
 async function discard(path: string): Promise<void> {

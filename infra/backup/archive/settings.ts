@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { archiveCommand } from '../../../services/archive/requests.ts';
+import { hasErrno } from '../../../services/base/errno.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
-import { hasErrno } from './errno.ts';
-import { ARCHIVE_COMMAND } from './requests.ts';
 
 const settingsSchema = z.object({
   /** The cluster's directory when this was written, so that a copy of the directory does not write to the archive of the original. */
@@ -48,7 +48,7 @@ const CLOSE_AFTER_S = 60;
 export const ARCHIVE_SETTINGS: Readonly<Record<string, string>> = {
   wal_level: 'replica',
   archive_mode: 'on',
-  archive_command: ARCHIVE_COMMAND,
+  archive_command: archiveCommand(),
   archive_timeout: `${CLOSE_AFTER_S}s`,
 };
 

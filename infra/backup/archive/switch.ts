@@ -1,5 +1,6 @@
 /** Turns archiving on and off for a running cluster. */
 import { rm } from 'node:fs/promises';
+import { MARKER, markerSchema } from '../../../services/archive/stored-series.ts';
 import { openStore, readJson, writeJson } from '../../../services/backup/client.ts';
 import { FeitianError, messageOf } from '../../../services/base/errors.ts';
 import type { Layout } from '../../cluster/layout.ts';
@@ -10,7 +11,6 @@ import { ClusterError } from '../../errors.ts';
 import { ARCHIVER } from './archiver-process.ts';
 import { readArchiveSettings, settingsFile, writeArchiveSettings } from './settings.ts';
 import { statusFile } from './status.ts';
-import { MARKER, markerSchema } from './stored-series.ts';
 
 export interface ArchivedCluster {
   layout: Layout;

@@ -60,9 +60,12 @@ export function register(program: Command): void {
   verb(
     app,
     'bind <application> <service>',
-    'give an app the address of another app or service, in a variable such as API_URL',
+    'give an app the address of a database, in the secret DATABASE_URL; or of another app or service, in a variable such as API_URL',
+    'feitian app bind shop orders',
     'feitian app bind shop api',
   )
+    .option('--variable <name>', 'another name for the variable')
+    .option('--database', 'the database is meant, where a service has the same name')
     .option('--user <name>', 'user name to record', userName())
     .answer(bindApp);
 

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { describeMoments, joined, spansOf } from '../../../services/archive/moments.ts';
+import { readSeries } from '../../../services/archive/stored-series.ts';
 import { openStore, storeAddress } from '../../../services/backup/client.ts';
 import { runArchiver } from '../../backup/archive/archiver-process.ts';
-import { describeMoments, joined, spansOf } from '../../backup/archive/moments.ts';
-import { readSeries } from '../../backup/archive/stored-series.ts';
 import { askControl } from '../../cluster/control.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { layoutOf } from '../../cluster/layout.ts';

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { childrenOf, parseSet } from '../../../services/dayu/agent/volume-sets.ts';
-import { copiesDirectory, type VolumeSet, volumeSetsPath } from '../../../services/dayu/core/volumes.ts';
+import { copiesDirectory, removedSet, type VolumeSet, volumeSetsPath } from '../../../services/dayu/core/volumes.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import { UsageError } from '../ui/action.ts';
 import { type Membership, onCluster, withPangu } from '../ui/cluster.ts';
@@ -55,11 +55,7 @@ async function removeVolumes(member: Membership, application: string, ids: reado
     if (isUsed) throw new Error(`${id} is used by ${instance} on ${node}; to stop the service: feitian dayu remove ${application}`);
     if (silent.some((each) => each.startsWith(`${node} `))) throw new Error(`${node} does not say whether it uses ${id}; try again`);
   }
-  for (const { path, version, generation, instance } of chosen) {
-    // The record stays, so that nodes delete what they still have of the volume.
-    const removed = { instance, inUse: false, generation: generation + 1, copies: {} };
-    await member.nuwa.set(path, Buffer.from(JSON.stringify(removed)), { version });
-  }
+  for (const { path, version, ...set } of chosen) await member.nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });
 }
 
 function find(known: readonly KnownVolumes[], id: string, application: string): KnownVolumes {
@@ -92,7 +88,7 @@ function volumeTable(known: readonly Omit<KnownVolumes, 'path' | 'version'>[]): 
   const rows = known.flatMap(({ id, node = '', instance, inUse, copies, problems = {} }) => {
     const names = [...new Set([...Object.keys(copies), ...Object.keys(problems)])];
     const common = [node, inUse ? instance : '(nobody)'];
-    if (names.length === 0) return [[id, '', ...common, '', '', '(none yet)']];
+    if (names.length === 0) return [[id, '', ...common, '', '', '(none)']];
     return names.map((name) => {
       const copy = copies[name];
       const of = copy ? [formatBytes(copy.bytes), String(copy.files), formatTime(copy.atMs)] : ['', '', '(none yet)'];

@@ -1,6 +1,7 @@
-import { describeMoments } from '../../backup/archive/moments.ts';
+import type { ArchiveStatus } from '../../../services/archive/contract.ts';
+import { describeMoments } from '../../../services/archive/moments.ts';
 import { readArchiveSettings } from '../../backup/archive/settings.ts';
-import { type ArchiveStatus, readArchiveStatus } from '../../backup/archive/status.ts';
+import { readArchiveStatus } from '../../backup/archive/status.ts';
 import { colors as pc } from './colors.ts';
 import { formatBytes, formatTime } from './units.ts';
 

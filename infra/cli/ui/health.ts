@@ -14,6 +14,7 @@ import { runStatus } from '../../temporal/running-workflows.ts';
 import { inCluster, type Membership } from './cluster.ts';
 import { fuxiMasterOf } from './fuxi.ts';
 import { panguMasterOf } from './pangu-master.ts';
+import { allStatuses } from './rds/status.ts';
 import { backfillCommand } from './schedule-view.ts';
 import { shellWords } from './shell-words.ts';
 import { shennongOf } from './shennong.ts';
@@ -39,8 +40,12 @@ const see = (problem: string, command: string): HealthProblem => ({ problem, adv
 export async function findProblems(dir: string): Promise<HealthProblem[]> {
   const stopped = await ofProcesses(dir);
   if (stopped.length > 0) return stopped;
+  const ofDatabases = async (member: Membership): Promise<HealthProblem[]> =>
+    (await allStatuses(member, dir)).flatMap(({ name, problems }) =>
+      problems.map(({ problem, advice }) => ({ problem: `the database ${name}: ${problem}`, advice })),
+    );
   const ofServices = async (member: Membership): Promise<HealthProblem[]> => {
-    const checks = { Pangu: ofFiles, "Pangu's replicas": ofReplicas, Fuxi: ofNodes, 'alerts and jobs': ofWork };
+    const checks = { Pangu: ofFiles, "Pangu's replicas": ofReplicas, Fuxi: ofNodes, 'alerts and jobs': ofWork, databases: ofDatabases };
     return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
   };
   const [workers, services, schedules] = await Promise.all([

@@ -1,7 +1,7 @@
 /** Formats and parses sizes, durations, counts and times. */
 import { formatBytes } from '../../../services/base/units.ts';
 
-export { formatBytes, formatCount, quantity } from '../../../services/base/units.ts';
+export { formatBytes, formatCount, formatTime, quantity } from '../../../services/base/units.ts';
 
 /** Parses `8MiB`, `64 KiB`, `1k` or a plain number of bytes; returns `undefined` for anything else. */
 export function parseBytes(text: string): number | undefined {
@@ -24,11 +24,3 @@ export function formatMs(ms: number): string {
 /** A line about the rate limit, if there is one. */
 export const rateLines = (bytesPerSecond: number | null | undefined): string[] =>
   typeof bytesPerSecond === 'number' ? [`at up to ${formatBytes(bytesPerSecond)} per second`] : [];
-
-/** Local time, such as `2026-11-23 20:34:05`. */
-export function formatTime(ms: number): string {
-  const date = new Date(ms);
-  const two = (value: number): string => String(value).padStart(2, '0');
-  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
-  return `${day} ${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
-}

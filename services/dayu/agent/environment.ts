@@ -8,6 +8,8 @@ export interface NodeFacts {
   nuwa: readonly string[];
   /** The agent's own environment. Only a few of its variables are passed on. */
   own: NodeJS.ProcessEnv;
+  /** How built-in roles are started (built-in.ts). */
+  builtIn?: { command: readonly string[]; environment: Readonly<Record<string, string>> };
 }
 
 /** Only listed variables are passed, because the agent's environment contains keys and addresses that services must not see. */
@@ -32,12 +34,14 @@ export interface InstanceFacts {
 /** Later sources override earlier ones: the node, the release, the configuration with its secrets, Dayu. */
 export function instanceEnvironment(instance: InstanceFacts, facts: NodeFacts): Record<string, string> {
   const { release, configuration } = instance.deployment;
+  const { builtIn, environment } = release.descriptor.roles[instance.role]!;
   const first = Object.values(instance.ports)[0];
   return {
     LANG: UTF8_LOCALE,
     ...pick(facts.own, PASSED),
+    ...(builtIn ? facts.builtIn?.environment : {}),
     TMPDIR: instance.tmp,
-    ...release.descriptor.roles[instance.role]!.environment,
+    ...environment,
     ...configuration.values,
     ...instance.secrets,
     ...(first === undefined ? {} : { PORT: String(first) }),

@@ -1,7 +1,7 @@
 /**
  * Ends instances that should no longer run, because this node was down or could not be reached when that was decided:
  *
- * - those that were started elsewhere meanwhile. Only for applications whose nodes Fuxi chooses: what was placed on a node by name stays there.
+ * - those that were started elsewhere meanwhile. Only for applications whose nodes Feitian chooses: what a person has placed on a node by name stays there.
  * - those of applications that were stopped.
  */
 import { systemClock } from '../../base/clock.ts';
@@ -33,7 +33,7 @@ export function followPlacements(
     if (!wanted) return;
     const control = { signal: AbortSignal.timeout(END_MS), heartbeat: () => {} };
     // A rollout stores a placement before its instances start, and removes it after they have ended.
-    if (deployment.instances && !wanted.placements.some(({ node }) => node === agent.node)) {
+    if (mayMove(deployment) && !wanted.placements.some(({ node }) => node === agent.node)) {
       log.info({ application }, 'application.moved_away');
       await agent.remove(application, control);
     } else if (hasInstances(deployment) && wanted.stopped && wanted.rollout?.state !== 'running') {
@@ -44,11 +44,14 @@ export function followPlacements(
   const round = async (signal: AbortSignal): Promise<void> => {
     const nowMs = clock.monotonicMs();
     const looksAtAll = nowMs >= lookAtAllAtMs;
-    for (const deployment of agent.deployments()) if (looksAtAll || deployment.instances) await follow(deployment, signal);
+    for (const deployment of agent.deployments()) if (looksAtAll || mayMove(deployment)) await follow(deployment, signal);
     if (looksAtAll) lookAtAllAtMs = nowMs + LOOK_AT_ALL_EVERY_MS;
   };
   return startLoop({ name: 'placements', intervalMs: LOOK_EVERY_MS, firstMs: 0, clock, log, round });
 }
+
+const mayMove = ({ instances, release }: Deployment): boolean =>
+  instances !== undefined || Object.values(release.descriptor.roles).some(({ builtIn }) => builtIn);
 
 const hasInstances = ({ instances }: Deployment): boolean => !instances || Object.values(instances).some((count) => count > 0);
 

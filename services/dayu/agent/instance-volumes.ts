@@ -178,7 +178,8 @@ export class InstanceVolumes {
 
   #startCopying(held: HeldSet): void {
     const { application, role, pangu, volumes, log } = this.#options;
-    this.#copiers = Object.entries(volumes).map(([volume, { copyEveryMs }]) => {
+    const copied = Object.entries(volumes).filter(([, { copies }]) => copies !== false);
+    this.#copiers = copied.map(([volume, { copyEveryMs }]) => {
       const directory = this.#directories.pathOf(held.number, volume);
       const to = `${copiesDirectory(application, volumeSetId(role, held.number))}/${volume}`;
       const name = `${held.number}/${volume}`;

@@ -324,7 +324,7 @@ export class RoleInstance {
     await mkdir(tmp, { recursive: true });
     const env = await this.#environment();
     if (this.#ending.signal.aborted) return 'was stopped';
-    const { command } = this.#descriptor;
+    const command = [...((this.#descriptor.builtIn && this.#services.facts.builtIn?.command) || []), ...this.#descriptor.command];
     this.#isPrimary = false;
     const life = await startLife({ command, cwd: places.release(deployment.release.digest), env, log: file, pidFile });
     this.#life = life;
@@ -340,15 +340,15 @@ export class RoleInstance {
   async #live(life: Life): Promise<string> {
     const over = new AbortController();
     const given = AbortSignal.any([over.signal, this.#ending.signal]);
-    const checking = this.#check(given);
+    const checking = this.#check(life, given);
     const limiting = this.#limitMemory(life, given);
     const { volume } = this.#record;
     const resuming = volume === undefined ? undefined : this.#volumes?.resume(volume, given);
     const how = await life.ended;
     over.abort();
-    const [tooMuch] = await Promise.all([limiting, checking, resuming]);
+    const [tooMuch, tooSilent] = await Promise.all([limiting, checking, resuming]);
     this.#life = undefined;
-    return this.#volumes?.lostWhy ?? tooMuch ?? how;
+    return this.#volumes?.lostWhy ?? tooMuch ?? tooSilent ?? how;
   }
 
   /** Kills the process if it uses more than `memoryMaxMiB`. @returns how it ended then */
@@ -384,11 +384,13 @@ export class RoleInstance {
     if (this.#volumes?.lostWhy !== undefined) void this.#life?.signal('SIGKILL');
   }
 
-  async #check(giveUp: AbortSignal): Promise<void> {
+  /** @returns how the process ended, if it was killed because of `health.killAfterMs` */
+  async #check(life: Life, giveUp: AbortSignal): Promise<string | undefined> {
     const { health, primary } = this.#descriptor;
     const cwd = this.#services.places.release(this.deployment.release.digest);
     const context = { ports: this.#record.ports, cwd, env: () => this.#environment() };
     const asked = health.http ?? health.tcp ?? health.command;
+    let wellAtMs = this.state === 'healthy' ? performance.now() : undefined;
     for (let first = true; !giveUp.aborted; first = false) {
       // Without a health check, a process counts as healthy if it did not crash within the first interval.
       if (!first || !asked) await pause(this.#intervalMs(asked !== undefined), giveUp);
@@ -402,6 +404,11 @@ export class RoleInstance {
       if (giveUp.aborted) return;
       this.#step(why === undefined ? { kind: 'well' } : { kind: 'ill', why });
       if (!asked && !primary) return;
+      if (why === undefined) wellAtMs = performance.now();
+      else if (wellAtMs !== undefined && performance.now() - wellAtMs > (health.killAfterMs ?? Number.POSITIVE_INFINITY)) {
+        await life.signal('SIGKILL');
+        return `was killed, because it passed no health check for ${health.killAfterMs} ms: ${why}`;
+      }
     }
   }
 

@@ -1,4 +1,4 @@
-import { createServer } from 'node:net';
+import { isPortFree } from '../../base/listen-at.ts';
 import { systemRandom } from '../../base/random.ts';
 import { DayuError } from '../contract.ts';
 
@@ -14,7 +14,7 @@ const TRIES_MAX = 100;
 export async function choosePorts(wanted: Readonly<Record<string, number>>): Promise<Record<string, number>> {
   const chosen: Record<string, number> = {};
   for (const [name, port] of Object.entries(wanted)) {
-    if (port !== 0 && !(await isFree(port)))
+    if (port !== 0 && !(await isPortFree(port)))
       throw new DayuError('StartFailed', `port ${port} (${name}) is used by another process on this machine`, { details: { port } });
     chosen[name] = port === 0 ? await anyFree(Object.values(chosen)) : port;
   }
@@ -24,15 +24,7 @@ export async function choosePorts(wanted: Readonly<Record<string, number>>): Pro
 async function anyFree(taken: readonly number[]): Promise<number> {
   for (let i = 0; i < TRIES_MAX; i++) {
     const port = FIRST + systemRandom.int(COUNT);
-    if (!taken.includes(port) && (await isFree(port))) return port;
+    if (!taken.includes(port) && (await isPortFree(port))) return port;
   }
   throw new DayuError('StartFailed', `no free port was found between ${FIRST} and ${FIRST + COUNT - 1}`);
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, () => server.close(() => resolve(true)));
-  });
 }

@@ -7,6 +7,7 @@ import { SERVICES_PATH } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, type DayuAgent, dayuAgentService, dayuMasterService } from '../contract.ts';
 import { Agent, type AgentOptions } from './agent.ts';
+import { builtInOf } from './built-in.ts';
 import { followPlacements } from './follow-placements.ts';
 import { leaveNodeEntry, takeEntryBack } from './left-entries.ts';
 import { createExec } from './ops/exec.ts';
@@ -39,7 +40,15 @@ export async function startDayuAgent(
     ownConfig,
     { service: DAYU_AGENT_SERVICE, instance: node.id, log },
     async ({ nuwa, kuafu, openPangu, closing }) => {
-      const facts = { node: node.id, rack: node.rack, cluster, nuwa: servers, host, own: process.env };
+      const facts = {
+        node: node.id,
+        rack: node.rack,
+        cluster,
+        nuwa: servers,
+        host,
+        own: process.env,
+        builtIn: builtInOf(ownConfig, process.env),
+      };
       const { onUse } = options;
       const tuboEntry = `${SERVICES_PATH}/${TUBO_SERVICE}/${node.id}`;
       await takeEntryBack(nuwa, tuboEntry);

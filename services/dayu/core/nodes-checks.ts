@@ -12,6 +12,8 @@ export interface ClusterFacts {
   replicasMax: number;
   /** The path of such a file. */
   replicasMaxPath?: string | undefined;
+  /** Their files are only on their nodes. */
+  databases?: readonly { name: string; nodes: readonly string[] }[];
 }
 
 export function expandProblems({ nodes }: Expand, { members, servers }: ClusterFacts): Problem[] {
@@ -33,6 +35,13 @@ export function shrinkProblems({ nodes }: Shrink, facts: ClusterFacts, holder?: 
     if (members.some((member) => member.id === id)) return;
     const known = members.map((member) => member.id).join(', ') || 'none';
     problems.push({ path: `nodes[${i}]`, message: `${id} is not a node of this cluster; its nodes are ${known}` });
+  });
+  nodes.forEach((id, i) => {
+    for (const { name } of (facts.databases ?? []).filter((database) => database.nodes.includes(id)))
+      problems.push({
+        path: `nodes[${i}]`,
+        message: `${id} has an instance of the database ${name}; move it first: feitian rds set ${name} --leave ${id}`,
+      });
   });
   const left = servers.filter(({ node, up, draining }) => up && !draining && !nodes.includes(node)).length;
   if (left < 1) problems.push({ path: 'nodes', message: 'no node that is up would be left' });

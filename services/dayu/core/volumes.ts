@@ -33,6 +33,14 @@ export const volumeSetSchema = z.object({
 });
 export type VolumeSet = z.output<typeof volumeSetSchema>;
 
+/** The record of a set that is removed. It stays, so that nodes delete what they still have of it. */
+export const removedSet = ({ instance, generation }: VolumeSet): VolumeSet => ({
+  instance,
+  inUse: false,
+  generation: generation + 1,
+  copies: {},
+});
+
 /** The id of a set among those of its application. */
 export const volumeSetId = (role: string, number: number): string => `${role}/${number}`;
 /** The parent of all records of an application. Below it, each has its id. */

@@ -31,6 +31,14 @@ export async function packDirectory(directory: string): Promise<Packed> {
   return { archive, digest, bytes: archive.length, descriptor };
 }
 
+/** The package of a service that needs no files. */
+export async function packDescriptor(descriptor: object): Promise<Omit<Packed, 'descriptor'>> {
+  const json = Buffer.from(JSON.stringify(descriptor));
+  const entry = { path: DESCRIPTOR_FILE, kind: 'file', bytes: json.length, executable: false } as const;
+  const { archive, digest } = await makeArchive('', [entry], { [DESCRIPTOR_FILE]: json });
+  return { archive, digest, bytes: archive.length };
+}
+
 /** All that a package of this directory holds. Errors: BadPackage. */
 export async function findEntries(directory: string): Promise<FoundEntry[]> {
   const check = new ArchiveCheck();

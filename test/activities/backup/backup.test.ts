@@ -8,10 +8,10 @@ import { explainBackup, explainBegin } from '../../../activities/backup/failures
 import { createReportBackup } from '../../../activities/backup/report-backup.ts';
 import { createSaveParts } from '../../../activities/backup/save-parts.ts';
 import type { PartTarget } from '../../../activities/backup/services.ts';
-import { runProgram } from '../../../infra/setup/run-program.ts';
 import { findSets, openStore } from '../../../services/backup/client.ts';
 import { type BackupStore, MENDABLE, SAVE_STEPS, type SaveStep } from '../../../services/backup/contract.ts';
 import { setName } from '../../../services/backup/core/sets.ts';
+import { runProgram } from '../../../services/base/run-program.ts';
 import { NuwaError } from '../../../services/nuwa/contract.ts';
 import { namesIn, newStore, newStoreDirectory, SMALL_PARTS, STORE_KINDS, smallFiles, textPieces } from '../../helpers/backup-store.ts';
 

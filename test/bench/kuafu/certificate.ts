@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { runProgram } from '../../../infra/setup/run-program.ts';
+import { runProgram } from '../../../services/base/run-program.ts';
 
 export interface CertificateFiles {
   keyFile: string;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { freePort } from '../../../infra/cluster/ports.ts';
-import { runProgram } from '../../../infra/setup/run-program.ts';
+import { runProgram } from '../../../services/base/run-program.ts';
 import { awaitPort, type ServerProcess, startServer } from '../nuwa/processes.ts';
 import type { Measured } from '../nuwa/rounds.ts';
 

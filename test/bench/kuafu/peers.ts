@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { runProgram } from '../../../infra/setup/run-program.ts';
+import { runProgram } from '../../../services/base/run-program.ts';
 
 const DEPENDENCIES = {
   '@bufbuild/protobuf': '2.17.0',

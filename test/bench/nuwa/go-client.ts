@@ -1,4 +1,4 @@
-import { runProgram } from '../../../infra/setup/run-program.ts';
+import { runProgram } from '../../../services/base/run-program.ts';
 import { type ServerProcess, withServerCost } from './processes.ts';
 import type { Measured } from './rounds.ts';
 

@@ -7,7 +7,7 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../../../infra/cluster/ports.ts';
-import { runProgram } from '../../../infra/setup/run-program.ts';
+import { runProgram } from '../../../services/base/run-program.ts';
 import { awaitPort, type ServerProcess, startServer } from './processes.ts';
 
 export interface PeerGroup {

@@ -2,12 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import postgres from 'postgres';
-import { Archiver, type ArchiverOptions } from '../../../infra/backup/archive/archiver.ts';
 import { ARCHIVE_SETTINGS } from '../../../infra/backup/archive/settings.ts';
-import type { ArchiveStatus } from '../../../infra/backup/archive/status.ts';
-import { MARKER } from '../../../infra/backup/archive/stored-series.ts';
 import { removePlacedData } from '../../../infra/cluster/postgres-place.ts';
 import { postgresPrograms } from '../../../infra/setup/postgres.ts';
+import { Archiver, type ArchiverOptions } from '../../../services/archive/archiver.ts';
+import type { ArchiveStatus } from '../../../services/archive/contract.ts';
+import { MARKER } from '../../../services/archive/stored-series.ts';
 import { openStore, writeJson } from '../../../services/backup/client.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { eventually } from '../../helpers/eventually.ts';
@@ -81,7 +81,7 @@ export class ArchivedDatabase {
       dataDir: join(this.clusterDir, 'postgres'),
       runAs,
       store: this.store,
-      keepMs: 7 * 86_400_000,
+      keepMs: () => 7 * 86_400_000,
       ...(this.series ? { series: this.series } : {}),
       onSeries: (series) => {
         this.series = series;

@@ -1,10 +1,10 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { nextSegment, SEGMENT_BYTES } from '../../../infra/backup/archive/log-names.ts';
 import { restoreMoment } from '../../../infra/backup/archive/restore.ts';
-import { readSeries } from '../../../infra/backup/archive/stored-series.ts';
 import { removePlacedData } from '../../../infra/cluster/postgres-place.ts';
+import { nextSegment, SEGMENT_BYTES } from '../../../services/archive/log-names.ts';
+import { readSeries } from '../../../services/archive/stored-series.ts';
 import { ArchivedDatabase } from './archived-database.ts';
 
 let database: ArchivedDatabase;

@@ -19,14 +19,19 @@ export async function changeVariables(app: string, changes: readonly string[], o
   const { dir, json, user } = options;
   const before = await inCluster(dir, (member) => existingApp(member, app));
   await dayuVerb('configure').parseAsync([app, ...changes, '--dir', dir, '--user', user, ...(json ? ['--json'] : [])], { from: 'user' });
-  if (process.exitCode || isStopped(before)) return;
+  if (process.exitCode) return;
   try {
-    await withTemporal(dir, (client) => rollOutApp(client, app, currentVersion(before), { user }));
+    await startWithVariables(before, options);
   } catch (error) {
     if (before.placements.length === 0) throw error;
     await restoreVariables(before, options);
     throw new Error(`${messageOf(error)}\n${app} has the variables from before again`, { cause: error });
   }
+}
+
+/** Starts an app anew with its newest variables, unless it was stopped. */
+export async function startWithVariables(app: Application, { dir, user }: Options): Promise<void> {
+  if (!isStopped(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
 }
 
 /** By a person. An app whose first start failed runs nowhere either. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { cacheDirectory } from '../../../../infra/setup/cache-directory.ts';
-import { runProgram } from '../../../../infra/setup/run-program.ts';
+import { runProgram } from '../../../../services/base/run-program.ts';
 import { Harness } from '../harness.ts';
 import { openDoors } from './doors.ts';
 

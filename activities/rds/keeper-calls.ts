@@ -1,0 +1,72 @@
+/** Requests to the keepers of a database. */
+import { Context } from '@temporalio/activity';
+import { hasCode } from '../../services/base/errors.ts';
+import { type KeeperClient, Keepers } from '../../services/rds/client.ts';
+import { type Database, RdsError } from '../../services/rds/contract.ts';
+import { primaryOf } from '../../services/rds/core/goals.ts';
+import { settingsOf } from '../../services/rds/core/postgres-settings.ts';
+import { beating } from '../beating.ts';
+import type { RdsServices } from './services.ts';
+
+/** As long as a failover may take. */
+const PRIMARY_MS_MAX = 30_000;
+const AGAIN_MS = 500;
+/** Backups take as long as the data needs. A keeper that dies ends the call. */
+const CALL_MS_MAX = 7 * 86_400_000;
+
+const patient = () => ({ timeoutMs: CALL_MS_MAX, signal: Context.current().cancellationSignal });
+
+/** Waits for a primary, and asks again while it refuses with NotPossible. */
+export function withPrimary<T>(
+  services: RdsServices,
+  database: Database,
+  use: (keeper: KeeperClient, node: string) => Promise<T>,
+): Promise<T> {
+  const keepers = new Keepers(services);
+  const untilMs = performance.now() + PRIMARY_MS_MAX;
+  return beating(async ({ sleep }) => {
+    for (;;) {
+      try {
+        const node = primaryOf(await keepers.instances(database))?.node;
+        const keeper = (await keepers.of(database)).get(node ?? '');
+        if (!keeper) throw new RdsError('NotPossible', `${database.name} has no primary; see: feitian rds status ${database.name}`);
+        return await use(keeper, node!);
+      } catch (error) {
+        if (!hasCode(error, 'NotPossible') || performance.now() > untilMs) throw error;
+        await sleep(AGAIN_MS);
+      }
+    }
+  });
+}
+
+export function createKeeperActivities(services: RdsServices) {
+  return {
+    /** `database`: with the new values. @returns whether they need a restart. Failures: InvalidParameter. */
+    checkDatabaseParameters: ({ database, changed }: { database: Database; changed: string[] }): Promise<boolean> =>
+      withPrimary(services, database, async (keeper) => {
+        return (await keeper.checkParameters({ database: database.name, parameters: settingsOf(database), changed })).needsRestart;
+      }),
+
+    switchDatabase: ({ database, to }: { database: Database; to: string }): Promise<void> =>
+      withPrimary(services, database, async (keeper, node) => {
+        if (node !== to) await keeper.switchover({ database: database.name, to }, patient());
+      }),
+
+    /** `isNew`: also if there is one. @returns why its trial restore failed. Failures: BackupFailed. */
+    backUpDatabase: ({ database, isNew }: { database: Database; isNew: boolean }): Promise<string | null> =>
+      withPrimary(
+        services,
+        database,
+        async (keeper) => (await keeper.backUp({ database: database.name, isNew }, patient())).problem ?? null,
+      ),
+
+    /** Failures: PostgresFailed, NoRoom. */
+    checkDatabaseUpgrade: ({ database, to }: { database: Database; to: number }): Promise<void> =>
+      withPrimary(services, database, async (keeper) => void (await keeper.checkUpgrade({ database: database.name, to }, patient()))),
+
+    restartDatabaseIfNeeded: ({ database, node }: { database: Database; node: string }): Promise<void> =>
+      beating(async () => {
+        await (await new Keepers(services).of(database)).get(node)?.restartIfNeeded({ database: database.name }, patient());
+      }),
+  };
+}

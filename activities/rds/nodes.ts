@@ -1,0 +1,105 @@
+/** Where a database runs: its nodes, and its service in Dayu. */
+import { hasCode } from '../../services/base/errors.ts';
+import { childrenOf, packDescriptor, parseSet, Routes, uploadPackage } from '../../services/dayu/client.ts';
+import { removedSet, volumeSetsPath } from '../../services/dayu/core/volumes.ts';
+import { TUBO_SERVICE } from '../../services/fuxi/contract.ts';
+import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
+import { Keepers, zookeeperAddresses } from '../../services/rds/client.ts';
+import { applicationOf, type Database, RdsError } from '../../services/rds/contract.ts';
+import { chooseNodes, type Wanted } from '../../services/rds/core/choose-nodes.ts';
+import { primaryOf } from '../../services/rds/core/goals.ts';
+import { descriptorOf, KEEPER_ROLE, ROUTES } from '../../services/rds/core/service.ts';
+import type { Holder } from '../run-lock.ts';
+import type { RdsServices } from './services.ts';
+
+export interface DatabaseFacts {
+  /** All nodes of the cluster that are up. */
+  up: string[];
+  /** Nodes on which Dayu runs the service, and those whose keeper answers. */
+  placed: string[];
+  answering: string[];
+  primary?: string;
+  synchronous?: string;
+  /** Of Postgres, by node. */
+  versions: Record<string, string>;
+  /** Nodes that run with old parameters. */
+  needRestart: string[];
+}
+
+export function createNodeActivities(services: RdsServices) {
+  const { nuwa, kuafu, pangu, dayuMaster, fuxiMaster, nuwaServers } = services;
+  const applicationIfAny = (name: string) =>
+    dayuMaster.application({ application: applicationOf(name) }).catch((error) => {
+      if (!hasCode(error, 'UnknownApplication')) throw error;
+    });
+  return {
+    /** `before`: what the present instances take. Failures: NoRoom; ProgramMissing, if Patroni could not reach Nuwa. */
+    async chooseDatabaseNodes({ before, ...wanted }: Wanted & { before: { cpu: number; memoryMiB: number } }): Promise<string[]> {
+      const { staying, leaving, cpu, memoryMiB } = wanted;
+      const { nodes } = await fuxiMaster.nodes({});
+      // With one instance for each node, the answer is every node that has room.
+      const { nodes: roomy } = await fuxiMaster.placeServices({
+        roles: [{ name: KEEPER_ROLE, count: nodes.length, cpu, memoryMiB, onePerNode: true }],
+        present: Object.fromEntries(staying.map((node) => [node, { counts: { [KEEPER_ROLE]: 1 }, ...before }])),
+      });
+      const grows = cpu > before.cpu || memoryMiB > before.memoryMiB;
+      const hasRoom = (id: string): boolean => id in roomy || (staying.includes(id) && !grows);
+      const chosen = chooseNodes(
+        nodes.map(({ id, rack, services }) => ({ id, rack, hasRoom: hasRoom(id), usedMiB: services?.memoryMiB ?? 0 })),
+        wanted,
+      );
+      if (staying.length + leaving.length + chosen.length > 1) await zookeeperAddresses(kuafu, nuwaServers);
+      return chosen;
+    },
+
+    async lookAtDatabase(database: Database): Promise<DatabaseFacts> {
+      const [tubos, application, instances] = await Promise.all([
+        childrenOf(nuwa, `${SERVICES_PATH}/${TUBO_SERVICE}`),
+        applicationIfAny(database.name),
+        new Keepers(services).instances(database),
+      ]);
+      const primary = primaryOf(instances);
+      return {
+        up: tubos.map(({ path }) => path.slice(path.lastIndexOf('/') + 1)),
+        placed: application?.placements.map(({ node }) => node) ?? [],
+        answering: instances.map(({ node }) => node),
+        primary: primary?.node,
+        synchronous: primary?.standbys?.find(({ isSynchronous }) => isSynchronous)?.node,
+        versions: Object.fromEntries(instances.flatMap(({ node, version }) => (version ? [[node, version]] : []))),
+        needRestart: instances.filter(({ needsRestart }) => needsRestart).map(({ node }) => node),
+      };
+    },
+
+    /** Registers the release for the present size, and opens the ports of the routers. @returns its version */
+    async registerDatabase(database: Database): Promise<string> {
+      const descriptor = descriptorOf(database);
+      const packed = await packDescriptor(descriptor);
+      await uploadPackage(pangu, packed);
+      await dayuMaster.registerRelease({ descriptor, digest: packed.digest, bytes: packed.bytes }).catch((error) => {
+        if (!hasCode(error, 'VersionExists')) throw error; // an earlier version of Feitian has made it, and it works too
+      });
+      await new Routes(nuwa).setPorts(descriptor.name, { [ROUTES.port]: database.port, [ROUTES.readPort]: database.readPort });
+      return descriptor.version;
+    },
+
+    /** Failures: NoRoom. */
+    async checkDatabasePorts({ name }: { name: string }): Promise<void> {
+      const [closed] = await new Routes(nuwa).closedPorts(applicationOf(name));
+      if (closed)
+        throw new RdsError(
+          'NoRoom',
+          `the router on ${closed.host} cannot open port ${closed.port} (${closed.reason}); choose another --port`,
+        );
+    },
+
+    /** Dayu forgets the instance on a node. Its files are deleted within a minute, or when the node is back. */
+    async releaseDatabaseNode({ name, node, holder }: { name: string; node: string; holder: Holder }): Promise<void> {
+      const application = applicationOf(name);
+      if (await applicationIfAny(name)) await dayuMaster.place({ ...holder, application, node, configuration: 0, why: holder.workflowId });
+      for (const { path, value, version } of await childrenOf(nuwa, `${volumeSetsPath(application)}/${KEEPER_ROLE}`)) {
+        const set = parseSet(value);
+        if (set.node === node) await nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });
+      }
+    },
+  };
+}

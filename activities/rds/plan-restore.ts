@@ -1,0 +1,50 @@
+import { readManifest } from '../../services/archive/client.ts';
+import { BackupError } from '../../services/backup/client.ts';
+import { messageOf } from '../../services/base/errors.ts';
+import { findSpan, Keepers, Records, storeOf } from '../../services/rds/client.ts';
+import { type Database, RdsError } from '../../services/rds/contract.ts';
+import { primaryOf } from '../../services/rds/core/goals.ts';
+import { type Draft, momentOf, restoredDraft, sourceOf } from '../../services/rds/core/new-database.ts';
+import type { Restore } from '../../services/rds/work-contract.ts';
+import { beating } from '../beating.ts';
+import type { RdsServices } from './services.ts';
+
+const FLUSH_MS_MAX = 5 * 60_000;
+
+/** `note`: what the restored database has, and what it may lack. Failures: UnknownDatabase, NoMoment, BackupFailed. */
+export function createPlanRestore(services: RdsServices) {
+  return function planRestore(restore: Restore): Promise<{ draft: Draft; note: string }> {
+    return beating(async () => {
+      const records = new Records(services.nuwa);
+      const moment = momentOf(restore.to);
+      const source = sourceOf([...(await records.removed()), ...(await records.list())], restore.from, moment);
+      const lack = source.removedAtMs === undefined ? await flush(services, source) : undefined;
+      const store = storeOf(source, services.pangu);
+      try {
+        const span = await findSpan(store, moment);
+        const { postgres } = await readManifest(store, span);
+        const reached = new Date(moment === 'latest' ? span.toMs : moment).toISOString();
+        const end = moment === 'latest' && lack ? `. Its backups end there, and lack what was committed later, because ${lack}` : '';
+        const gap =
+          moment === 'latest' && span.missing ? `. Later changes can't be restored, because the log file ${span.missing} is missing` : '';
+        return {
+          draft: restoredDraft(restore, source, Number.parseInt(postgres, 10)),
+          note: `${source.name} as it was at ${reached}${end}${gap}`,
+        };
+      } catch (cause) {
+        throw cause instanceof BackupError ? new RdsError('BackupFailed', cause.reason, { cause }) : cause;
+      }
+    });
+  };
+}
+
+/** Lets the source archive its newest log, so that the last seconds can be restored too. @returns why that failed */
+async function flush(services: RdsServices, source: Database): Promise<string | undefined> {
+  const keepers = new Keepers(services);
+  const keeper = (await keepers.of(source)).get(primaryOf(await keepers.instances(source))?.node ?? '');
+  if (!keeper) return 'it has no primary';
+  return await keeper.flushLog({ database: source.name }, { timeoutMs: FLUSH_MS_MAX }).then(
+    () => undefined,
+    (error) => `its newest log could not be archived: ${messageOf(error)}`,
+  );
+}

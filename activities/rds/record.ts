@@ -1,0 +1,87 @@
+/** The lock of a database, and its record from the beginning to the end. */
+import { hasCode } from '../../services/base/errors.ts';
+import { isPortFree } from '../../services/base/listen-at.ts';
+import { Routes } from '../../services/dayu/client.ts';
+import { ensureSharedKey } from '../../services/nuwa/client.ts';
+import { deleteTree, purgeDatabase, type RecordChange, Records, readKey } from '../../services/rds/client.ts';
+import { applicationOf, type Database, keyPath, lockPath, PATRONI_PATH, RdsError } from '../../services/rds/contract.ts';
+import { type Draft, takesPlaceOf } from '../../services/rds/core/new-database.ts';
+import { scopeOf } from '../../services/rds/core/patroni-settings.ts';
+import { candidatePorts } from '../../services/rds/core/service.ts';
+import { beating } from '../beating.ts';
+import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
+import type { RdsServices } from './services.ts';
+
+export function createRecordActivities(services: RdsServices) {
+  const { nuwa, pangu } = services;
+  const records = new Records(nuwa);
+  return {
+    /** @returns the record, if there is one. Failures: DatabaseBusy. */
+    async lockDatabase({ name, holder }: { name: string; holder: Holder }): Promise<Database | null> {
+      const other = await takeRunLock(services, lockPath(name), holder);
+      if (other) throw new RdsError('DatabaseBusy', `the workflow ${other.workflowId} is changing ${name}; wait until it has ended`);
+      return (await records.find(name)) ?? null;
+    },
+
+    unlockDatabase: ({ name, holder }: { name: string; holder: Holder }): Promise<void> => releaseRunLock(services, lockPath(name), holder),
+
+    /** Failures: DatabaseExists, NoRoom. */
+    async addDatabase({ draft, id, nodes }: { draft: Draft; id: string; nodes: string[] }): Promise<Database> {
+      const found = await records.find(draft.name);
+      if (found) return found; // of an earlier attempt
+      await assertNoOtherService(services, draft.name);
+      const port = await choosePort(services, draft, id);
+      if (draft.origin && takesPlaceOf(draft.name, draft.origin)) {
+        await deleteTree(nuwa, keyPath(id));
+        await nuwa.create(keyPath(id), Buffer.from(await readKey(nuwa, draft.origin.id)), { parents: true });
+      } else await ensureSharedKey(nuwa, keyPath(id));
+      const database = { ...draft, id, nodes, port, readPort: port + 1, createdAtMs: Date.now() };
+      await records.create(database);
+      return database;
+    },
+
+    changeDatabase: ({ name, change }: { name: string; change: RecordChange }): Promise<Database> => records.change(name, change),
+
+    /** Deletes what Patroni knows of a version that no instance runs. */
+    forgetDatabaseVersion: (version: Pick<Database, 'id' | 'version'>): Promise<void> =>
+      deleteTree(nuwa, `${PATRONI_PATH}/${scopeOf(version)}`),
+
+    /** After its instances are gone. `keepsBackups`: for 30 days. */
+    async endDatabase({ database, keepsBackups }: { database: Database; keepsBackups: boolean }): Promise<void> {
+      await new Routes(nuwa).setPorts(applicationOf(database.name), {});
+      if ((await records.find(database.name))?.id === database.id) await records.remove(database, Date.now());
+      // If its store is away, the record stays among the removed ones, and the workers try again later.
+      if (!keepsBackups) await beating(() => purgeDatabase({ nuwa, pangu }, database).catch(() => {}));
+    },
+  };
+}
+
+async function assertNoOtherService({ dayuMaster }: RdsServices, name: string): Promise<void> {
+  const application = applicationOf(name);
+  const found = await dayuMaster.application({ application }).catch((error) => {
+    if (!hasCode(error, 'UnknownApplication')) throw error;
+  });
+  if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))
+    throw new RdsError('DatabaseExists', `the database would be the service ${application}, which is another one; choose another name`);
+}
+
+/** The ports of removed databases stay free for a restore. Routers on other machines say later if they can't open a port. */
+async function choosePort({ nuwa, dayuMaster }: RdsServices, { port: wanted }: Draft, id: string): Promise<number> {
+  const records = new Records(nuwa);
+  const portsOf = (databases: Database[]) =>
+    databases.flatMap(({ name, port, readPort }) => [port, readPort].map((each) => [each, name] as const));
+  const { applications } = await dayuMaster.applications({});
+  const ofServices = applications.flatMap(({ application, routerPorts = {} }) =>
+    Object.values(routerPorts).map((port) => [port, application] as const),
+  );
+  const used = new Map([...ofServices, ...portsOf(await records.list())]);
+  if (wanted !== undefined) {
+    const taken = [wanted, wanted + 1].find((port) => used.has(port));
+    if (taken !== undefined) throw new RdsError('NoRoom', `port ${taken} of the router leads to ${used.get(taken)}; choose another --port`);
+    return wanted;
+  }
+  const kept = new Map(portsOf(await records.removed()));
+  const isUsable = async (port: number): Promise<boolean> => !used.has(port) && !kept.has(port) && (await isPortFree(port));
+  for (const port of candidatePorts(id)) if ((await isUsable(port)) && (await isUsable(port + 1))) return port;
+  throw new RdsError('NoRoom', 'no port of the router is free; choose one with --port');
+}

@@ -1,0 +1,72 @@
+import { type Command, Option } from 'commander';
+import { Records } from '../../../services/rds/client.ts';
+import { ACCESSES } from '../../../services/rds/contract.ts';
+import { type Change, changeSchema } from '../../../services/rds/work-contract.ts';
+import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
+import { type Address, addressOf, loginOf } from '../ui/rds/address.ts';
+import { runWork, say } from '../ui/rds/work.ts';
+import { renderTable } from '../ui/table.ts';
+import { type VerbOptions, verb } from '../ui/verb.ts';
+
+/** `feitian rds user …` */
+export function registerUsers(rds: Command): void {
+  const users = rds.command('user').description('the users of a database, and their passwords');
+
+  verb(users, 'ls <database>', 'list the users', 'feitian rds user ls shop').run(
+    onCluster,
+    async ({ nuwa }: Membership, name: string) =>
+      Object.entries((await new Records(nuwa).get(name)).users).map(([user, { access }]) => ({ user, access })),
+    (all) =>
+      renderTable(
+        ['user', 'access'],
+        all.map(({ user, access }) => [user, access]),
+      ),
+  );
+
+  verb(
+    users,
+    'add <database> <user>',
+    'add a user, or change the access of one, and print the address for it',
+    'feitian rds user add shop report --access read',
+  )
+    .addOption(
+      new Option('--access <access>', 'read: all tables; write: as the owner; replication: also logical replication')
+        .choices(ACCESSES)
+        .default('write'),
+    )
+    .answer(
+      (database: string, user: string, { dir, access }: VerbOptions & { access: (typeof ACCESSES)[number] }) =>
+        changeUser(dir, user, { database, users: { [user]: access } }),
+      ({ url }) => url,
+    );
+
+  verb(
+    users,
+    'password <database> <user>',
+    'give a user a new password, and print the address for it',
+    'feitian rds user password shop shop',
+  ).answer(
+    async (database: string, user: string, { dir }: VerbOptions) => {
+      const address = await changeUser(dir, user, { database, newPasswords: [user] });
+      if (address && user === database) say(`new connections of apps fail until you bind them again: feitian app bind APP ${database}`);
+      return address;
+    },
+    ({ url }) => url,
+  );
+
+  verb(
+    users,
+    'remove <database> <user>',
+    'end the connections of a user, and remove it; its tables go to the owner',
+    'feitian rds user remove shop report',
+  ).answer(
+    (database: string, user: string, { dir }: VerbOptions) =>
+      runWork(dir, 'rdsChange', changeSchema, { database, users: { [user]: null } }),
+    (_result, _database, user) => `removed ${user}`,
+  );
+}
+
+async function changeUser(dir: string, user: string, change: Omit<Change, 'user'>): Promise<Address | undefined> {
+  if (!(await runWork(dir, 'rdsChange', changeSchema, change))) return undefined;
+  return addressOf(await inCluster(dir, (member) => loginOf(member, change.database, user)), dir);
+}

@@ -1,0 +1,62 @@
+/** The programs for databases on this machine. What is missing is installed where that needs no rights; otherwise the error says what to install. */
+import { messageOf } from '../../services/base/errors.ts';
+import { runProgram } from '../../services/base/run-program.ts';
+import { RdsError } from '../../services/rds/contract.ts';
+import type { DatabasePrograms } from '../../services/rds/programs-contract.ts';
+import { installOnce } from './install-once.ts';
+import { onPath } from './on-path.ts';
+import { BUILDS_VARIABLE, buildIn, findBuild, installBuild } from './postgres-builds.ts';
+import { postgresUser } from './postgres-user.ts';
+import { findPython, pipInstall } from './python.ts';
+
+/** The keeper relies on details of this version (services/rds/keeper/patroni.ts). */
+const PATRONI = '4.1.5';
+/** What its server needs. Its other requirements are for `patronictl`. */
+const PATRONI_NEEDS = ['kazoo==2.11.0', 'psycopg[binary]>=3.1,<4', 'psutil', 'PyYAML', 'urllib3', 'python-dateutil'];
+/** The first version that keeps prepared statements in a pool of transactions. Most drivers use them. */
+const PGBOUNCER_MINOR_MIN = 21;
+
+/** `machine`: its name, for messages. */
+export function databasePrograms(machine: string): DatabasePrograms {
+  const missing = (what: string, cause: unknown): RdsError =>
+    new RdsError('ProgramMissing', `${machine} ${what}: ${messageOf(cause)}`, { cause });
+  return {
+    runAs: postgresUser,
+
+    async postgres({ version, tools, newest }, preferred) {
+      const wanted = { version, tools, runAs: await postgresUser() };
+      const present = (preferred === undefined ? undefined : await buildIn(preferred, wanted)) ?? (await findBuild(wanted));
+      if (present && !newest) return present;
+      const why = await installBuild(wanted, present).then(() => 'what was installed does not run here', messageOf);
+      const found = await findBuild(wanted);
+      if (found) return found;
+      const ways = `Install it there (on Debian: the package postgresql-${version}), or name its directory in ${BUILDS_VARIABLE}`;
+      throw missing(`lacks Postgres ${version}${tools ? ' with its tools' : ''}`, `${why}. ${ways}`);
+    },
+
+    async patroni() {
+      try {
+        const python = await findPython(await postgresUser());
+        const packages = await installOnce(`patroni-${PATRONI}-python${python.version}`, async (directory) => {
+          await pipInstall(python, directory, PATRONI_NEEDS);
+          await pipInstall(python, directory, ['--no-deps', `patroni==${PATRONI}`]);
+        });
+        return { python: python.path, packages };
+      } catch (cause) {
+        throw missing('cannot install Patroni, which several instances need', cause);
+      }
+    },
+
+    async pgbouncer() {
+      const runAs = await postgresUser();
+      let found = 'it has none';
+      for (const path of await onPath('pgbouncer', { PATH: `${process.env.PATH}:/usr/sbin` })) {
+        const asked = await runProgram(path, ['--version'], { timeoutMs: 20_000, cwd: '/', ...runAs }).catch(() => undefined);
+        const [version, major, minor] = /(\d+)\.(\d+)/.exec(asked?.stdout ?? '') ?? [];
+        if (Number(major) > 1 || Number(minor) >= PGBOUNCER_MINOR_MIN) return path;
+        if (version) found = `it has ${version}`;
+      }
+      throw missing(`needs PgBouncer 1.${PGBOUNCER_MINOR_MIN} or newer on PATH for --pool`, found);
+    },
+  };
+}

@@ -1,0 +1,32 @@
+import { runProgram, type UserIds } from '../../services/base/run-program.ts';
+import { runInstaller } from './install-once.ts';
+import { onPath } from './on-path.ts';
+
+export interface Python {
+  path: string;
+  /** Such as `3.11`. */
+  version: string;
+}
+
+const ASK = 'import sys; assert sys.version_info >= (3, 9); print("%d.%d" % sys.version_info[:2], sys.executable)';
+
+/** The first Python of version 3.9 or newer that this user can run. */
+export async function findPython(runAs: UserIds | undefined): Promise<Python> {
+  for (const candidate of await onPath('python3', process.env)) {
+    const asked = await runProgram(candidate, ['-c', ASK], { timeoutMs: 20_000, cwd: '/', ...runAs }).catch(() => undefined);
+    const [, version, path] = /^(\S+) (.+)$/m.exec(asked?.stdout ?? '') ?? [];
+    if (version && path) return { path, version };
+  }
+  throw new Error(`python3 (3.9 or newer) is not on PATH${runAs ? ', where the user postgres can run it' : ''}`);
+}
+
+/** Installs packages for a Python into a directory. Any pip can do that, so this Python needs none of its own. */
+export async function pipInstall({ path, version }: Python, directory: string, packages: readonly string[]): Promise<void> {
+  for (const python of [path, ...(await onPath('python3', process.env))]) {
+    if (!(await runProgram(python, ['-m', 'pip', '--version'], { timeoutMs: 20_000 }).catch(() => undefined))) continue;
+    const quiet = ['--quiet', '--disable-pip-version-check', '--retries', '2'];
+    const wheels = ['--only-binary=:all:', '--python-version', version, '--target', directory];
+    return void (await runInstaller([python, '-m', 'pip', 'install', ...quiet, ...wheels, ...packages]));
+  }
+  throw new Error('pip is not installed (on Debian: apt install python3-pip)');
+}

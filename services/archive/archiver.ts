@@ -1,0 +1,335 @@
+/**
+ * The archiver of a database: it stores the log as Postgres hands it over, makes a base backup every day, and removes data older than
+ * the configured number of days.
+ *
+ * While the archive can't be written, Postgres keeps its log and tries again, so its disk fills. The archiver says so in its status at once. When the disk is
+ * nearly full it lets Postgres drop log that was never stored: a hole in the archive is better than a database that stops. It then begins a new series.
+ */
+import { readdir, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type postgres from 'postgres';
+import { readJson, writeJson } from '../backup/client.ts';
+import type { BackupStore } from '../backup/contract.ts';
+import { FeitianError, messageOf } from '../base/errors.ts';
+import type { Logger } from '../base/log.ts';
+import type { UserIds } from '../base/run-program.ts';
+import { FILES, MANIFEST, takeBaseBackup } from './base-backup.ts';
+import { connectForBackup } from './connect.ts';
+import { ArchiveError, type ArchiveStatus } from './contract.ts';
+import { readDatabaseFacts } from './database-facts.ts';
+import { SEGMENT_BYTES } from './log-names.ts';
+import { expired, joined, spansOf } from './moments.ts';
+import { type QuietSince, quietSince } from './quiet.ts';
+import { answerRequests } from './requests.ts';
+import {
+  isSameLogFile,
+  MARKER,
+  markerSchema,
+  newSeriesId,
+  prefixOf,
+  QUIET,
+  readHistory,
+  readSeries,
+  removeSeries,
+  type StoredSeries as Series,
+  type SeriesFacts,
+  stampOf,
+  storeLogFile,
+  writeSeries,
+} from './stored-series.ts';
+import { isHistory } from './timelines.ts';
+
+export interface ArchiverOptions {
+  cluster: string;
+  databaseUrl: string;
+  dataDir: string;
+  /** The user that Postgres runs as, if it is not ours. */
+  runAs: UserIds | undefined;
+  store: BackupStore;
+  /** How far back every moment can be restored. */
+  keepMs(): number;
+  /** The series to continue. @default a new one */
+  series?: string;
+  /** Called when a new series starts. Pass its id as `series` at the next start. */
+  onSeries?: (series: string) => void;
+  /** For a database with standbys, in place of `series`: continues its newest series, also on a new timeline. @default false */
+  followsTimelines?: boolean;
+  onStatus: (status: ArchiveStatus) => void;
+  log: Logger;
+  /** @default a day */
+  baseEveryMs?: number;
+  /** How often to check the database and the work that is due. @default 30 s */
+  lookEveryMs?: number;
+  /**
+   * When Postgres's disk has less free space than this, log that cannot be stored is dropped. @default 512 MiB, as much as Postgres uses for its
+   * log anyway
+   */
+  freeBytesMin?: number;
+}
+
+export class Archiver {
+  readonly #options: ArchiverOptions & Required<Pick<ArchiverOptions, 'baseEveryMs' | 'lookEveryMs' | 'freeBytesMin'>>;
+  readonly #sql: postgres.Sql;
+  readonly #stopping = new AbortController();
+  readonly #onStored = new Set<() => void>();
+  #work: Promise<unknown>[] = [];
+  /** The series that is being written, once it is open. */
+  #series: Series | undefined;
+  /** Earlier series, which can still be restored or have to be removed. */
+  #older: Series[] = [];
+  #lookNow = new AbortController();
+  #opening: Promise<Series> | undefined;
+  /** Base backups are made one at a time. */
+  #turn: Promise<void> = Promise.resolve();
+  #quiet: QuietSince;
+  /** What fails at present: to store the log, or to make base backups. One can fail while the other works. */
+  readonly #problems = new Map<'log' | 'base', NonNullable<ArchiveStatus['problem']>>();
+  /** Log was dropped, so the next file that is stored begins a new series. */
+  #hasHole = false;
+
+  constructor(options: ArchiverOptions) {
+    this.#options = { baseEveryMs: 86_400_000, lookEveryMs: 30_000, freeBytesMin: 512 * 1_048_576, ...options };
+    this.#sql = connectForBackup(options.databaseUrl);
+  }
+
+  /** `answers`: false if the caller answers the requests of Postgres, and passes the files to `take`. */
+  start({ answers = true } = {}): void {
+    const { dataDir, runAs, log } = this.#options;
+    const { signal } = this.#stopping;
+    const answering = answers ? [answerRequests({ dataDir, runAs, signal }, (file, path) => this.take(file, path))] : [];
+    this.#work = [...answering, this.#keepLooking()].map((work) => work.catch((error) => log.error({ error }, 'archive.broken_off')));
+  }
+
+  /** Makes a base backup now, after the one that is under way. Resolves when it can be restored. `isNew`: also if the series has one. */
+  async backUp(isNew: boolean): Promise<void> {
+    await this.#inTurn(async () => {
+      const series = await this.#open();
+      if (isNew || spansOf([series]).length === 0) await this.#makeBaseBackup(series);
+      this.#problems.delete('base');
+      await this.#tell();
+    });
+  }
+
+  /** Resolves when everything that was committed so far is in the archive. */
+  async flush(): Promise<void> {
+    const series = await this.#open();
+    // Without a change, Postgres would not close the file, whose time says how far the archive reaches.
+    await this.#sql`select pg_logical_emit_message(false, 'feitian', '')`;
+    const [closed] = await this.#sql`select pg_walfile_name(pg_switch_wal() - 1) as segment`;
+    await this.#untilStored(series, closed!.segment as string);
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#turn.then(work);
+    this.#turn = done.catch(() => {});
+    return done;
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort(new Error('the archiver stops'));
+    await Promise.all(this.#work);
+    await this.#sql.end({ timeout: 1 });
+  }
+
+  /** Postgres deletes the file when this returns `ok`. */
+  async take(file: string, path: string): Promise<string> {
+    try {
+      await this.#store(file, path);
+      this.#problems.delete('log');
+      await this.#tell();
+      return 'ok';
+    } catch (error) {
+      await this.#fails('log', error);
+      const { bavail, bsize } = await statfs(this.#options.dataDir);
+      if (bavail * bsize >= this.#options.freeBytesMin) throw error;
+      this.#hasHole = true;
+      this.#options.log.error({ file }, 'archive.log_dropped');
+      return 'ok';
+    }
+  }
+
+  async #store(file: string, path: string): Promise<void> {
+    const { store, log } = this.#options;
+    let series = await this.#open();
+    const known = series.log.get(file);
+    if (known && !this.#hasHole) {
+      // Postgres asks again when it missed the answer.
+      if (await isSameLogFile(store, known, path)) return;
+      log.warn({ file, series: series.id }, 'archive.other_bytes');
+    }
+    if (known || this.#hasHole) series = await this.#begin();
+    series.log.set(file, await storeLogFile(store, series.id, file, path));
+    if (isHistory(file)) series.history = await readHistory(store, series);
+    for (const look of [...this.#onStored]) look();
+  }
+
+  /** Returns the series that is being written. Fails when the archive or the database cannot be reached; the next file tries again. */
+  async #open(): Promise<Series> {
+    const { store } = this.#options;
+    // This file is made when archiving is switched on. If it is missing, this is not the chosen directory: perhaps its disk is not mounted.
+    const marker = await readJson(store, MARKER, markerSchema);
+    if (!marker) throw new ArchiveError('NotPossible', 'the archive directory does not exist: is its disk mounted?');
+    if (this.#series) return this.#series;
+    this.#opening ??= this.#openFirst().finally(() => {
+      this.#opening = undefined;
+    });
+    return await this.#opening;
+  }
+
+  async #openFirst(): Promise<Series> {
+    const { store, series: id, cluster, followsTimelines } = this.#options;
+    const all = (await readSeries(store)).filter((series) => series.cluster === cluster);
+    const facts = await this.#databaseFacts();
+    const found = all.findLast((series) => (followsTimelines ? series.system === facts.system : series.id === id));
+    this.#older = all.filter((series) => series !== found);
+    const isSameDatabase = found?.system === facts.system && (followsTimelines || found.timeline === facts.timeline);
+    if (found && isSameDatabase) return (this.#series = found);
+    if (found) this.#older.push(found);
+    return await this.#begin(facts);
+  }
+
+  async #begin(given?: SeriesFacts): Promise<Series> {
+    const facts = given ?? (await this.#databaseFacts());
+    const id = newSeriesId(Date.now());
+    await writeSeries(this.#options.store, id, facts);
+    this.#options.onSeries?.(id);
+    if (this.#series) this.#older.push(this.#series);
+    this.#hasHole = false;
+    this.#quiet = undefined;
+    this.#options.log.info({ series: id }, 'archive.series_began');
+    this.#lookNow.abort(); // make a base backup now: without one, nothing of the new series can be restored
+    return (this.#series = { id, ...facts, bases: [], log: new Map() });
+  }
+
+  async #databaseFacts(): Promise<SeriesFacts> {
+    return { cluster: this.#options.cluster, ...(await readDatabaseFacts(this.#options.dataDir)) };
+  }
+
+  async #keepLooking(): Promise<void> {
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      this.#lookNow = new AbortController();
+      const now = AbortSignal.any([signal, this.#lookNow.signal]);
+      await this.#inTurn(() => this.#look()).catch((error) => this.#fails('log', error));
+      await delay(this.#options.lookEveryMs, undefined, { signal: now }).catch(() => {});
+    }
+  }
+
+  async #look(): Promise<void> {
+    const series = await this.#open();
+    await this.#lookWhetherQuiet(series);
+    const newest = spansOf([series]).at(-1);
+    if (!newest || newest.missing !== undefined || newest.fromMs + this.#options.baseEveryMs <= Date.now()) {
+      try {
+        await this.#makeBaseBackup(series);
+        await this.#removeExpired();
+        this.#problems.delete('base');
+      } catch (error) {
+        return await this.#fails('base', error);
+      }
+    }
+    await this.#tell();
+  }
+
+  async #lookWhetherQuiet(series: Series): Promise<void> {
+    const atMs = Date.now();
+    const [found] = await this.#sql`select pg_snapshot_xmin(now)::text as oldest, pg_snapshot_xmax(now)::text as next,
+      pg_walfile_name(pg_current_wal_insert_lsn()) as segment from pg_current_snapshot() as now`;
+    this.#quiet = quietSince(this.#quiet, { atMs, ...(found as { oldest: string; next: string; segment: string }) });
+    if (!this.#quiet || !series.log.has(this.#quiet.segment)) return;
+    series.quiet = { segment: this.#quiet.segment, untilMs: atMs };
+    await writeJson(this.#options.store, `${prefixOf(series.id)}${QUIET}`, series.quiet);
+  }
+
+  async #makeBaseBackup(series: Series): Promise<void> {
+    const { store, dataDir, log, databaseUrl } = this.#options;
+    const startedMs = Date.now();
+    const id = stampOf(startedMs);
+    await this.#removeUnfinished(series);
+    const sql = connectForBackup(databaseUrl);
+    try {
+      const { endedMs, firstSegment, lastSegment, files } = await takeBaseBackup({
+        sql,
+        dataDir,
+        store,
+        prefix: `${prefixOf(series.id)}base/${id}/`,
+        segmentBytes: series.segmentBytes,
+        untilStored: (segment) => this.#untilStored(series, segment),
+        signal: this.#stopping.signal,
+      });
+      series.bases = [...series.bases, { id, endedMs, firstSegment, lastSegment }];
+      log.info({ series: series.id, base: id, files: files.length, ms: Date.now() - startedMs }, 'archive.base_backup');
+    } finally {
+      await sql.end({ timeout: 1 });
+    }
+  }
+
+  async #untilStored(series: Series, segment: string): Promise<void> {
+    const { signal } = this.#stopping;
+    await new Promise<void>((resolve, reject) => {
+      const end = (finish: () => void): void => {
+        this.#onStored.delete(look);
+        signal.removeEventListener('abort', look);
+        finish();
+      };
+      const look = (): void => {
+        if (signal.aborted) end(() => reject(signal.reason));
+        else if (series !== this.#series) end(() => reject(new ArchiveError('NotPossible', 'a part of the log is missing')));
+        else if (series.log.has(segment)) end(resolve);
+      };
+      this.#onStored.add(look);
+      signal.addEventListener('abort', look);
+      look();
+    });
+  }
+
+  /** Removes the files of base backups that were interrupted. */
+  async #removeUnfinished(series: Series): Promise<void> {
+    const { store } = this.#options;
+    const done = new Set(series.bases.map(({ id }) => id));
+    for await (const { name } of store.list(`${prefixOf(series.id)}base/`))
+      if (!done.has(name.split('/').at(-2)!)) await store.remove(name);
+  }
+
+  async #removeExpired(): Promise<void> {
+    const { store, keepMs, log } = this.#options;
+    const all = [...this.#older, this.#series!];
+    const { bases, log: files } = expired(all, Date.now() - keepMs());
+    for (const { series, id } of bases) for (const file of [MANIFEST, FILES]) await store.remove(`${prefixOf(series)}base/${id}/${file}`);
+    for (const name of files) await store.remove(name);
+    const gone = new Set(files);
+    for (const series of all) {
+      series.bases = series.bases.filter(({ id }) => !bases.some((base) => base.series === series.id && base.id === id));
+      for (const { file, name } of [...series.log.values()]) if (gone.has(name)) series.log.delete(file);
+    }
+    const isEmpty = (series: Series): boolean => series.bases.length + series.log.size === 0;
+    for (const { id } of this.#older.filter(isEmpty)) await removeSeries(store, id);
+    this.#older = this.#older.filter((series) => !isEmpty(series));
+    if (bases.length + files.length > 0) log.info({ bases: bases.length, files: files.length }, 'archive.expired');
+  }
+
+  async #fails(what: 'log' | 'base', error: unknown): Promise<void> {
+    if (this.#stopping.signal.aborted) return;
+    const message = error instanceof FeitianError ? error.reason : messageOf(error);
+    const known = this.#problems.get(what);
+    if (message !== known?.message) this.#options.log.error({ error, what }, 'archive.fails');
+    this.#problems.set(what, { message, sinceMs: known?.sinceMs ?? Date.now(), ...(what === 'base' ? { isBase: true } : {}) });
+    await this.#tell();
+  }
+
+  async #tell(): Promise<void> {
+    const { dataDir, onStatus } = this.#options;
+    const series = this.#series ? [...this.#older, this.#series] : this.#older;
+    const marks = await readdir(join(dataDir, 'pg_wal', 'archive_status')).catch(() => []);
+    const problem = this.#problems.get('log') ?? this.#problems.get('base');
+    const spans = spansOf(series);
+    const waiting = marks.filter((name) => name.endsWith('.ready')).length;
+    onStatus({
+      // Unknown until the archive has been read.
+      ...(this.#series ? { moments: joined(spans), baseAtMs: spans.at(-1)?.fromMs } : {}),
+      waitingBytes: waiting * (this.#series?.segmentBytes ?? SEGMENT_BYTES),
+      ...(problem ? { problem } : {}),
+    });
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Which moments of the past an archive can restore, and from which of its files.
+ *
+ * A database is restored from a base backup, which is a copy of its files, and the log from there on. So each base backup starts a span of
+ * moments: from the end of the backup to the first gap in the log. A *series* is what one database wrote while it was archived without a break.
+ * Log of one series cannot continue another. Within a series, a span follows the newest timeline (timelines.ts).
+ */
+import { formatTime } from '../base/units.ts';
+import { ArchiveError } from './contract.ts';
+import { isSegment, nextSegment } from './log-names.ts';
+import { following, type History } from './timelines.ts';
+
+export interface BaseBackup {
+  id: string;
+  /** When it ended, by the clock of the database: the first moment that it can bring back. */
+  endedMs: number;
+  /** The part of the log that is needed to make its files consistent. */
+  firstSegment: string;
+  lastSegment: string;
+}
+
+export interface LogFile {
+  /** Its name in Postgres. */
+  file: string;
+  /** When Postgres last wrote to the file. Everything that was committed before is in this file or in earlier ones. */
+  writtenMs: number;
+  /** Its name in the store. */
+  name: string;
+}
+
+export interface Series {
+  /** Starts with the time of its creation, so ids sort by age. */
+  id: string;
+  /** Name of the cluster. */
+  cluster: string;
+  segmentBytes: number;
+  bases: readonly BaseBackup[];
+  log: ReadonlyMap<string, LogFile>;
+  /** Of the newest timeline, if the series has its history file. */
+  history?: History;
+  /** Nothing was committed between the end of `segment` and `untilMs`. */
+  quiet?: { segment: string; untilMs: number };
+}
+
+/** Moments that can be restored. */
+export interface Span {
+  series: Series;
+  base: BaseBackup;
+  fromMs: number;
+  toMs: number;
+  segments: readonly LogFile[];
+  /** Set when this file of the log is missing although later ones exist. */
+  missing?: string;
+}
+
+/** The spans of all base backups whose log is complete, oldest first. */
+export function spansOf(series: readonly Series[]): Span[] {
+  const spans = series.flatMap((each) => each.bases.map((base) => spanOf(each, base)));
+  return spans.filter((span) => span !== undefined).sort((a, b) => a.fromMs - b.fromMs);
+}
+
+function spanOf(series: Series, base: BaseBackup): Span | undefined {
+  const isAbandoned = (segment: string): boolean => following(series.history, segment) !== segment;
+  if (isAbandoned(base.lastSegment)) return undefined;
+  const segments: LogFile[] = [];
+  let segment = base.firstSegment;
+  for (let found = series.log.get(segment); found; found = series.log.get(segment)) {
+    segments.push(found);
+    segment = following(series.history, nextSegment(segment, series.segmentBytes));
+  }
+  const last = segments.at(-1);
+  if (!last || last.file < base.lastSegment) return undefined;
+  const { quiet } = series;
+  const quietMs = quiet && quiet.segment <= last.file && !isAbandoned(quiet.segment) ? quiet.untilMs : 0;
+  const toMs = Math.max(base.endedMs, last.writtenMs, quietMs);
+  const goesOn = [...series.log.keys()].some((file) => isSegment(file) && file > segment);
+  return { series, base, fromMs: base.endedMs, toMs, segments, ...(goesOn ? { missing: segment } : {}) };
+}
+
+/**
+ * The span to restore a moment from: that of the newest possible base backup, which needs the least log. Errors: NoMoment, with the moments that
+ * can be restored.
+ */
+export function spanFor(series: readonly Series[], moment: number | 'latest', show = formatTime): Span {
+  const spans = spansOf(series);
+  if (spans.length === 0) throw new ArchiveError('NoMoment', 'the archive has no complete base backup yet, so no moment can be restored');
+  if (moment === 'latest') return spans.reduce((best, span) => (span.toMs >= best.toMs ? span : best));
+  const found = spans.findLast(({ fromMs, toMs }) => fromMs <= moment && moment <= toMs);
+  if (found) return found;
+  const missing = spans.findLast(({ fromMs }) => fromMs <= moment)?.missing;
+  const why = missing === undefined ? '' : `: the log file ${missing} is missing`;
+  throw new ArchiveError('NoMoment', `${show(moment)} cannot be restored${why}. The archive has ${describeMoments(joined(spans), show)}`);
+}
+
+/** Merges overlapping spans into continuous ranges of moments. */
+export function joined(spans: readonly Pick<Span, 'fromMs' | 'toMs'>[]): { fromMs: number; toMs: number }[] {
+  const result: { fromMs: number; toMs: number }[] = [];
+  for (const { fromMs, toMs } of spans) {
+    const last = result.at(-1);
+    if (last && fromMs <= last.toMs) last.toMs = Math.max(last.toMs, toMs);
+    else result.push({ fromMs, toMs });
+  }
+  return result;
+}
+
+export function describeMoments(moments: readonly { fromMs: number; toMs: number }[], show = formatTime): string {
+  return moments.map(({ fromMs, toMs }) => `${show(fromMs)} to ${show(toMs)}`).join(' and ');
+}
+
+/**
+ * What can be deleted while every moment since `sinceMs` can still be restored: base backups, by series and id, and names of log files. A base
+ * backup is needed until a newer one has ended before `sinceMs`. The series of the newest complete base backup is never deleted.
+ */
+export function expired(series: readonly Series[], sinceMs: number): { bases: { series: string; id: string }[]; log: string[] } {
+  const spans = spansOf(series);
+  const newest = spans.at(-1)?.series.id ?? '';
+  const bases: { series: string; id: string }[] = [];
+  const log: string[] = [];
+  for (const each of series) {
+    const own = spans.filter((span) => span.series === each);
+    const isOver = each.id < newest && own.every(({ toMs }) => toMs < sinceMs);
+    const oldest = own.findLast(({ fromMs }) => fromMs <= sinceMs);
+    if (!isOver && !oldest) continue;
+    const isNeeded = (base: BaseBackup): boolean => !isOver && base.endedMs >= oldest!.fromMs;
+    bases.push(...each.bases.filter((base) => !isNeeded(base)).map(({ id }) => ({ series: each.id, id })));
+    const files = [...each.log.values()].filter(({ file }) => isOver || (isSegment(file) && file < oldest!.base.firstSegment));
+    log.push(...files.map(({ name }) => name));
+  }
+  return { bases, log };
+}

@@ -1,0 +1,62 @@
+/** Replays the log of a span over its unpacked base backup. The caller runs Postgres; this gives it its settings and the files of the log. */
+import { createWriteStream } from 'node:fs';
+import { chown, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import type { BackupStore } from '../backup/contract.ts';
+import { FeitianError } from '../base/errors.ts';
+import type { UserIds } from '../base/run-program.ts';
+import { isSegment, timelineOf } from './log-names.ts';
+import type { Span } from './moments.ts';
+import { ABSENT, answerRequests, REQUESTS_DIRECTORY, RESTORE_COMMAND } from './requests.ts';
+import { openLogFile } from './stored-series.ts';
+
+export interface Replay {
+  store: BackupStore;
+  span: Span;
+  moment: number | 'latest';
+  dataDir: string;
+  runAs: UserIds | undefined;
+}
+
+/** Runs Postgres with these settings until the recovery is complete. If Postgres ends before, the error has its log in `details.log`. */
+export type Recover<T> = (settings: Readonly<Record<string, string>>) => Promise<T>;
+
+/** Postgres stops at the first commit after the moment. If there is none, it fails with this message, and the whole log has to be replayed. */
+const NO_LATER_COMMIT = 'recovery ended before configured recovery target was reached';
+
+export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise<T> {
+  const { span, moment, dataDir, runAs } = replay;
+  const [first, last] = [timelineOf(span.base.firstSegment), timelineOf(span.segments.at(-1)!.file)];
+  const settings = {
+    // It should accept connections only when recovery is complete.
+    hot_standby: 'off',
+    // Sync the file system once instead of each of a thousand unpacked files.
+    ...(process.platform === 'linux' ? { recovery_init_sync_method: 'syncfs' } : {}),
+    restore_command: RESTORE_COMMAND,
+    recovery_target_timeline: last === first ? 'current' : String(last),
+  };
+  const stopping = new AbortController();
+  const answering = answerRequests({ dataDir, runAs, signal: stopping.signal }, (file, path) => give(replay, file, path));
+  try {
+    if (moment === 'latest') return await recover(settings);
+    const target = { recovery_target_time: new Date(moment).toISOString().replace('Z', '+00'), recovery_target_action: 'promote' };
+    return await recover({ ...settings, ...target }).catch((error) => {
+      if (error instanceof FeitianError && String(error.details.log).includes(NO_LATER_COMMIT)) return recover(settings);
+      throw error;
+    });
+  } finally {
+    stopping.abort();
+    await answering;
+    await rm(join(dataDir, REQUESTS_DIRECTORY), { recursive: true, force: true });
+  }
+}
+
+/** Hands out only the planned files, because a running database keeps adding files to the archive. */
+async function give({ store, span, runAs }: Replay, file: string, path: string): Promise<string> {
+  const found = isSegment(file) ? span.segments.find((segment) => segment.file === file) : span.series.log.get(file);
+  if (!found) return ABSENT;
+  await pipeline(openLogFile(store, found), createWriteStream(path, { mode: 0o600 }));
+  if (runAs) await chown(path, runAs.uid, runAs.gid);
+  return 'ok';
+}

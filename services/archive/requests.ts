@@ -1,0 +1,92 @@
+/**
+ * How Postgres stores and fetches files of its log through our process.
+ *
+ * Postgres runs a shell command for each file of the log, as its own user. That user may have no access to the backup directory, whose name can
+ * contain any characters. So the command only writes a request into a directory next to the data and waits for the answer. Our process answers
+ * it: it reads and writes the archive as the user of the cluster. If nobody answers, the command fails, and Postgres keeps the file and tries
+ * again.
+ *
+ *     log-requests/000000010000000000000005.4711.ask      the path of the file, for Postgres
+ *     log-requests/000000010000000000000005.4711.answer   `ok`, or the error
+ */
+import { watch } from 'node:fs';
+import { chown, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { messageOf } from '../base/errors.ts';
+import type { UserIds } from '../base/run-program.ts';
+
+/** In the data directory, which is the working directory of Postgres's commands. */
+export const REQUESTS_DIRECTORY = 'log-requests';
+
+/** The answer when the archive does not have the requested file. Any other text except `ok` is an error. */
+export const ABSENT = 'absent';
+
+/** Limits the wait, because Postgres waits for the command when it shuts down. */
+const WAIT_TENTHS_MAX = 600;
+
+/** Postgres distinguishes two failures when it fetches log: exit code 1 means that the log ends here, above 125 recovery stops with an error. */
+function askCommand(directory: string, failureStatus: number): string {
+  const request = `r=${directory}/%f.$$`;
+  const ask = 'echo "%p" >$r.new && mv $r.new $r.ask && n=0';
+  const answer = `read -r a <$r.answer; rm -f $r.answer; case $a in ok) exit 0;; ${ABSENT}) exit 1;; *) echo "$a" >&2; exit ${failureStatus};; esac`;
+  const wait = `while [ $n -lt ${WAIT_TENTHS_MAX} ]; do if [ -e $r.answer ]; then ${answer}; fi; sleep 0.1; n=$((n+1)); done; rm -f $r.ask`;
+  return `${request}; ${ask} && { ${wait}; echo "the archive does not answer" >&2; }; exit ${failureStatus}`;
+}
+
+export const archiveCommand = (directory = REQUESTS_DIRECTORY): string => askCommand(directory, 1);
+export const RESTORE_COMMAND = askCommand(REQUESTS_DIRECTORY, 255);
+
+/** Stores or fetches a file of the log. `path` is absolute. @returns `ok` or ABSENT. An error is reported to Postgres. */
+export type AnswerRequest = (file: string, path: string) => Promise<string>;
+
+/** Also check for requests at this interval, in case the system does not report changes of the directory. */
+const LOOK_MS = 1_000;
+
+interface Asked {
+  dataDir: string;
+  /** Directory for the requests, relative to `dataDir`. @default REQUESTS_DIRECTORY */
+  requests?: string;
+  runAs: UserIds | undefined;
+  signal: AbortSignal;
+}
+
+/** Answers requests one after another until `signal` aborts. */
+export async function answerRequests(
+  { dataDir, requests = REQUESTS_DIRECTORY, runAs, signal }: Asked,
+  answer: AnswerRequest,
+): Promise<void> {
+  const directory = join(dataDir, requests);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  if (runAs) await chown(directory, runAs.uid, runAs.gid);
+  let wake = (): void => {};
+  const watcher = watch(directory, () => wake()).on('error', () => {});
+  const timer = setInterval(() => wake(), LOOK_MS);
+  const stop = (): void => wake();
+  signal.addEventListener('abort', stop);
+  try {
+    while (!signal.aborted) {
+      const changed = new Promise<void>((resolve) => {
+        wake = resolve;
+      });
+      const asked = (await readdir(directory)).filter((name) => name.endsWith('.ask')).sort();
+      for (const name of asked) if (!signal.aborted) await answerOne({ dataDir, runAs }, join(directory, name), answer);
+      if (asked.length === 0) await changed;
+    }
+  } finally {
+    signal.removeEventListener('abort', stop);
+    watcher.close();
+    clearInterval(timer);
+  }
+}
+
+async function answerOne({ dataDir, runAs }: Pick<Asked, 'dataDir' | 'runAs'>, ask: string, answer: AnswerRequest): Promise<void> {
+  const path = (await readFile(ask, 'utf8').catch(() => '')).trim();
+  await rm(ask, { force: true });
+  if (path === '') return; // the command gave up
+  const [file = ''] = (ask.split('/').at(-1) ?? '').split(/\.\d+\.ask$/);
+  const text = await answer(file, join(dataDir, path)).catch((error) => messageOf(error).replaceAll(/\s+/g, ' '));
+  const request = ask.slice(0, -'.ask'.length);
+  await writeFile(`${request}.new`, `${text}\n`, { mode: 0o600 });
+  if (runAs) await chown(`${request}.new`, runAs.uid, runAs.gid);
+  await rename(`${request}.new`, `${request}.answer`);
+}

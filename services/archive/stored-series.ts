@@ -1,0 +1,139 @@
+/**
+ * Files of an archive in its store:
+ *
+ *     archive/archive.json                                              made when archiving is switched on; identifies the archive
+ *     archive/<series>/series.json                                      its cluster and database
+ *     archive/<series>/log/<file>.<when it was last written>.gz         the log, one file for each of Postgres's
+ *     archive/<series>/base/<when it started>/{files.tar.gz,manifest.json}
+ *     archive/<series>/quiet.json                                       since when nothing has been committed
+ */
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { z } from 'zod';
+import { gunzipped, gzipped, readJson, writeJson } from '../backup/client.ts';
+import type { BackupStore } from '../backup/contract.ts';
+import { newId } from '../base/ids.ts';
+import { baseManifestSchema, MANIFEST } from './base-backup.ts';
+import type { BaseBackup, LogFile, Series } from './moments.ts';
+import { type History, isHistory, parseHistory } from './timelines.ts';
+
+const ARCHIVE = 'archive/';
+export const MARKER = `${ARCHIVE}archive.json`;
+export const markerSchema = z.object({
+  /** Who writes to this archive: the directory of a cluster, or the id of a database. */
+  clusterDir: z.string(),
+});
+
+const seriesSchema = z.object({
+  cluster: z.string(),
+  /** The identifier that Postgres gave the database, and the branch of its history: each restore starts a new branch. */
+  system: z.string(),
+  timeline: z.int(),
+  segmentBytes: z.int(),
+});
+export type SeriesFacts = z.output<typeof seriesSchema>;
+
+/** A series that the archiver keeps in memory and adds to. */
+export interface StoredSeries extends Series, SeriesFacts {
+  bases: readonly BaseBackup[];
+  log: Map<string, LogFile>;
+  quiet?: { segment: string; untilMs: number };
+}
+
+const FACTS = 'series.json';
+export const QUIET = 'quiet.json';
+
+const quietSchema = z.object({ segment: z.string(), untilMs: z.number() });
+
+export const prefixOf = (series: string): string => `${ARCHIVE}${series}/`;
+
+/** A time for names in a store: `20261221T103000123Z`. Sorting the names sorts the times. */
+export const stampOf = (ms: number): string => new Date(ms).toISOString().replaceAll(/[-:.]/g, '');
+
+function timeOf(stamp: string): number {
+  return Date.parse(stamp.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z$/, '$1-$2-$3T$4:$5:$6.$7Z'));
+}
+
+/** Sorting the ids sorts the series by age. */
+export const newSeriesId = (nowMs: number): string => `${stampOf(nowMs)}-${newId().slice(0, 6)}`;
+
+export const writeSeries = (store: BackupStore, id: string, facts: SeriesFacts): Promise<void> =>
+  writeJson(store, `${prefixOf(id)}${FACTS}`, facts);
+
+/** Removes the remaining files of a series that has neither base backups nor log. */
+export async function removeSeries(store: BackupStore, id: string): Promise<void> {
+  for (const file of [QUIET, FACTS]) await store.remove(`${prefixOf(id)}${file}`);
+}
+
+export async function readSeries(store: BackupStore): Promise<StoredSeries[]> {
+  const names: string[] = [];
+  for await (const { name } of store.list(ARCHIVE)) if (name !== MARKER) names.push(name);
+  const ids = new Set(names.map((name) => name.split('/')[1]!));
+  const found = await Promise.all(
+    [...ids].map((id) =>
+      readOne(
+        store,
+        id,
+        names.filter((name) => name.startsWith(prefixOf(id))),
+      ),
+    ),
+  );
+  return found.filter((series) => series !== undefined).sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+async function readOne(store: BackupStore, id: string, names: readonly string[]): Promise<StoredSeries | undefined> {
+  const prefix = prefixOf(id);
+  if (!names.includes(`${prefix}${FACTS}`)) return undefined; // creating this series was interrupted
+  const facts = (await readJson(store, `${prefix}${FACTS}`, seriesSchema))!;
+  const quietFile = `${prefix}${QUIET}`;
+  const quiet = names.includes(quietFile) ? await readJson(store, quietFile, quietSchema) : undefined;
+  const bases = await Promise.all(names.filter((name) => name.endsWith(`/${MANIFEST}`)).map((name) => readBase(store, name)));
+  const log = names.map(parseLogName).filter((file) => file !== undefined);
+  const series = { id, ...facts, bases, log: new Map(log.map((file) => [file.file, file])), ...(quiet ? { quiet } : {}) };
+  const history = await readHistory(store, series);
+  return { ...series, ...(history ? { history } : {}) };
+}
+
+export async function readHistory(store: BackupStore, { log, segmentBytes }: Series): Promise<History | undefined> {
+  const newest = [...log.keys()].filter(isHistory).sort().at(-1);
+  return newest === undefined ? undefined : parseHistory(newest, await text(openLogFile(store, log.get(newest)!)), segmentBytes);
+}
+
+async function readBase(store: BackupStore, name: string): Promise<BaseBackup> {
+  const { endedMs, firstSegment, lastSegment } = (await readJson(store, name, baseManifestSchema))!;
+  return { id: name.split('/').at(-2)!, endedMs, firstSegment, lastSegment };
+}
+
+export function parseLogName(name: string): LogFile | undefined {
+  const [, file, stamp] = /\/log\/(.+)\.(\d{8}T\d{9}Z)\.gz$/.exec(name) ?? [];
+  return file === undefined ? undefined : { file, writtenMs: timeOf(stamp!), name };
+}
+
+/** Stores a file of the log together with the time when Postgres last wrote to it. */
+export async function storeLogFile(store: BackupStore, series: string, file: string, path: string): Promise<LogFile> {
+  const { mtimeMs } = await stat(path);
+  const writtenMs = Math.floor(mtimeMs);
+  const name = `${prefixOf(series)}log/${file}.${stampOf(writtenMs)}.gz`;
+  await store.put(name, gzipped(createReadStream(path, { highWaterMark: 1_048_576 })));
+  return { file, writtenMs, name };
+}
+
+export const openLogFile = (store: BackupStore, { name }: LogFile): AsyncIterable<Uint8Array> => gunzipped(store.get(name));
+
+/** Whether a stored file of the log has the same bytes as this one. False if it cannot be read. */
+export async function isSameLogFile(store: BackupStore, stored: LogFile, path: string): Promise<boolean> {
+  const [ours, theirs] = await Promise.all([
+    digestOf(createReadStream(path)),
+    digestOf(openLogFile(store, stored)).catch(() => 'unreadable'),
+  ]);
+  return ours === theirs;
+}
+
+async function digestOf(content: AsyncIterable<Uint8Array>): Promise<string> {
+  const hash = createHash('sha256');
+  await pipeline(content, hash);
+  return hash.digest('hex');
+}

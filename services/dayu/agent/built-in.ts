@@ -1,0 +1,18 @@
+/** Some services are parts of Feitian itself, such as the keepers of databases. They run the node's own program, and join the cluster as the node does. */
+import { fileURLToPath } from 'node:url';
+import type { RoleConfig } from '../../base/role.ts';
+import { BUILT_IN_CONFIG } from '../contract.ts';
+import type { NodeFacts } from './environment.ts';
+
+const PROGRAM = fileURLToPath(new URL('../../../infra/bin/feitian.mjs', import.meta.url));
+/** Settings of this process. The other variables are passed on, because they say how the machine reaches package indexes and object storage. */
+const OWN_SETTING = /^(FEITIAN_(?!BUILD$|LOG_LEVEL$)|TEMPORAL_|PG|NODE_CHANNEL_)/;
+
+/** `config`: of the agent, with port 0 in `listen`. */
+export function builtInOf(config: RoleConfig, own: NodeJS.ProcessEnv): NonNullable<NodeFacts['builtIn']> {
+  const { cluster, node, dataDir, listen, nuwa, security, httpTokenFile } = config;
+  const metrics = (config.metrics ?? '127.0.0.1:0').replace(/:\d+$/, ':0');
+  const given = JSON.stringify({ cluster, node, dataDir, listen, nuwa, security, httpTokenFile, metrics });
+  const passed = Object.entries(own).flatMap(([name, value]) => (value === undefined || OWN_SETTING.test(name) ? [] : [[name, value]]));
+  return { command: [process.execPath, PROGRAM], environment: { ...Object.fromEntries(passed), [BUILT_IN_CONFIG]: given } };
+}

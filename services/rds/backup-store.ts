@@ -1,0 +1,19 @@
+import { readSeries, type Span, spanFor } from '../archive/client.ts';
+import { addressBelow, openStore, PanguStore } from '../backup/client.ts';
+import type { BackupStore } from '../backup/contract.ts';
+import { hasCode } from '../base/errors.ts';
+import type { PanguClient } from '../pangu/contract.ts';
+import { BACKUPS_DIRECTORY, type Backups, RdsError } from './contract.ts';
+
+export function storeOf({ id, backups }: Backups, pangu: PanguClient): BackupStore {
+  return backups === undefined ? new PanguStore(pangu, `${BACKUPS_DIRECTORY}/${id}`) : openStore(addressBelow(backups, id));
+}
+
+/** What a moment is restored from. Times are in UTC, because the person who reads them may be elsewhere. Errors: NoMoment. */
+export async function findSpan(store: BackupStore, moment: number | 'latest'): Promise<Span> {
+  try {
+    return spanFor(await readSeries(store), moment, (ms) => new Date(ms).toISOString());
+  } catch (cause) {
+    throw hasCode(cause, 'NoMoment') ? new RdsError('NoMoment', cause.reason, { cause }) : cause;
+  }
+}

@@ -1,0 +1,7 @@
+/** Databases for activities and the command line: their records, keepers, passwords and backups. */
+export { findSpan, storeOf } from './backup-store.ts';
+export { type KeeperClient, Keepers } from './keepers.ts';
+export { passwordOf, readKey } from './passwords.ts';
+export { purgeDatabase } from './purge.ts';
+export { deleteTree, type RecordChange, Records } from './records.ts';
+export { zookeeperAddresses } from './zookeeper.ts';

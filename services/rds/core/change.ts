@@ -1,0 +1,72 @@
+/** What a document of `rdsChange` does to a record. */
+import { type Database, RdsError } from '../contract.ts';
+import type { Change, Needs } from '../work-contract.ts';
+import { settingsOf } from './postgres-settings.ts';
+
+export type Settable = Pick<Database, 'cpu' | 'memoryMiB' | 'diskBytes' | 'pool' | 'keepMs' | 'parameters' | 'users'>;
+
+/** Without a change, the present values. Errors: NotPossible. */
+export function settableOf(database: Database, change: Partial<Change> = {}): Settable {
+  const { cpu = database.cpu, memoryMiB = database.memoryMiB, diskBytes = database.diskBytes } = change;
+  const { pool = database.pool, keepMs = database.keepMs } = change;
+  const parameters = Object.entries({ ...database.parameters, ...change.parameters }).filter(([, value]) => value !== null);
+  return {
+    cpu,
+    memoryMiB,
+    diskBytes,
+    pool,
+    keepMs,
+    parameters: Object.fromEntries(parameters) as Settable['parameters'],
+    users: usersOf(database, change),
+  };
+}
+
+function usersOf({ name, users: before, revision }: Database, change: Partial<Change>): Database['users'] {
+  const users = new Map(Object.entries(before));
+  const unknown = (user: string): RdsError =>
+    new RdsError('NotPossible', `${name} has no user ${user}; its users are ${Object.keys(before).join(', ')}`);
+  // No revision comes twice, so a user who is added again does not get an old password back.
+  const password = revision + 1;
+  for (const [user, access] of Object.entries(change.users ?? {})) {
+    if (user === name) throw new RdsError('NotPossible', `${user} owns the database, and can only get a new password`);
+    if (access !== null) users.set(user, { access, password: users.get(user)?.password ?? password });
+    else if (!users.delete(user)) throw unknown(user);
+  }
+  for (const user of change.newPasswords ?? []) {
+    const known = users.get(user);
+    if (!known) throw unknown(user);
+    users.set(user, { ...known, password });
+  }
+  return Object.fromEntries(users);
+}
+
+/** The parameters of Postgres that get another value. */
+export function changedSettings(before: Settable, after: Settable): string[] {
+  const [old, now] = [settingsOf(before), settingsOf(after)];
+  return Object.keys({ ...old, ...now }).filter((name) => old[name] !== now[name]);
+}
+
+/** A keeper reads these only at its start. */
+export const needsNewKeepers = (before: Settable, after: Settable): boolean =>
+  before.cpu !== after.cpu || before.memoryMiB !== after.memoryMiB || before.pool !== after.pool;
+
+export const needsOf = ({ version, isReplicated, pool }: Pick<Database, 'version' | 'isReplicated' | 'pool'>): Needs => ({
+  version,
+  tools: isReplicated,
+  patroni: isReplicated,
+  pool,
+});
+
+/** Which of the present nodes keep their instance. If some must go, nodes that are down go first, and the primary last. Errors: NotPossible. */
+export function stayingNodes(
+  { name, nodes, instances }: Database,
+  change: Change,
+  now: { primary?: string; up: readonly string[] },
+): string[] {
+  const { leave = [] } = change;
+  const other = leave.find((node) => !nodes.includes(node));
+  if (other !== undefined) throw new RdsError('NotPossible', `${name} has no instance on ${other}; it runs on ${nodes.join(', ')}`);
+  const rank = (node: string): number => (node === now.primary ? 0 : now.up.includes(node) ? 1 : 2);
+  const kept = nodes.filter((node) => !leave.includes(node)).sort((a, b) => rank(a) - rank(b));
+  return nodes.filter((node) => kept.slice(0, change.instances ?? instances).includes(node));
+}

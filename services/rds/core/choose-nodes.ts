@@ -1,0 +1,41 @@
+import { RdsError } from '../contract.ts';
+
+export interface Candidate {
+  id: string;
+  rack: string;
+  hasRoom: boolean;
+  /** What services take of it. */
+  usedMiB: number;
+}
+
+export interface Wanted {
+  /** Nodes with an instance that stays, and with one that goes. */
+  staying: readonly string[];
+  leaving: readonly string[];
+  instances: number;
+  cpu: number;
+  memoryMiB: number;
+}
+
+/** The nodes for the missing instances: in other racks if possible, then the emptiest. `nodes`: those that are up. Errors: NoRoom. */
+export function chooseNodes(nodes: readonly Candidate[], { staying, leaving, instances, cpu, memoryMiB }: Wanted): string[] {
+  const size = `${cpu} cpu and ${memoryMiB} MiB of memory`;
+  const taken = nodes.filter(({ id }) => staying.includes(id));
+  const small = taken.find(({ hasRoom }) => !hasRoom);
+  if (small) throw new RdsError('NoRoom', `${small.id} has no room for ${size}; see: feitian fuxi nodes`);
+  const free = nodes.filter(({ id, hasRoom }) => hasRoom && !staying.includes(id) && !leaving.includes(id));
+  const missing = instances - staying.length;
+  if (free.length < missing) {
+    const needed = `${missing} ${staying.length + leaving.length > 0 ? 'more ' : ''}${missing === 1 ? 'node' : 'nodes'}`;
+    throw new RdsError(
+      'NoRoom',
+      `each instance needs a node of its own with ${size}: ${needed} needed, ${free.length} found; see: feitian fuxi nodes`,
+    );
+  }
+  const inRack = ({ rack }: Candidate): number => taken.filter((each) => each.rack === rack).length;
+  return Array.from({ length: missing }, () => {
+    const best = free.sort((a, b) => inRack(a) - inRack(b) || a.usedMiB - b.usedMiB || (a.id < b.id ? -1 : 1)).shift()!;
+    taken.push(best);
+    return best.id;
+  });
+}

@@ -1,0 +1,14 @@
+import type { Database } from '../contract.ts';
+
+/** What a keeper does. When its duty changes, it stops Postgres and begins the new one. */
+export type Duty =
+  | { kind: 'rest' }
+  | { kind: 'run'; version: number; isReplicated: boolean }
+  | { kind: 'upgrade'; from: number; to: number };
+
+export function dutyOf(database: Database | undefined, node: string): Duty {
+  if (!database?.nodes.includes(node)) return { kind: 'rest' };
+  const { version, isReplicated, upgrade } = database;
+  if (upgrade && upgrade.node !== node) return { kind: 'rest' };
+  return upgrade?.begun ? { kind: 'upgrade', from: version, to: upgrade.to } : { kind: 'run', version, isReplicated };
+}

@@ -1,0 +1,85 @@
+/** What is wrong with a database, for people, each with what to do. */
+import { formatBytes } from '../../base/units.ts';
+import type { Database } from '../contract.ts';
+import type { DatabaseInstance } from '../keeper-contract.ts';
+import { LAG_BYTES_MAX, primaryOf } from './goals.ts';
+import { refusesWrites } from './postgres-settings.ts';
+
+export interface Finding {
+  problem: string;
+  advice: string;
+  stopsWrites?: boolean;
+}
+
+/** `isBusy`: a workflow is changing the database. */
+export function findingsOf(database: Database, instances: readonly DatabaseInstance[], isBusy: boolean): Finding[] {
+  const { name, state, upgrade } = database;
+  if (!isBusy && state === 'creating')
+    return [
+      { problem: 'its creation was interrupted', advice: `remove it, and begin again: feitian rds remove ${name}`, stopsWrites: true },
+    ];
+  if (!isBusy && (state === 'closed' || upgrade)) {
+    const problem = `its ${upgrade ? 'upgrade' : 'removal'} was interrupted, and clients can't use it`;
+    return [{ problem, advice: `open it again: feitian rds restart ${name}`, stopsWrites: true }];
+  }
+  if (state !== 'open' || upgrade) return [];
+  const primary = primaryOf(instances);
+  return [
+    ...(primary ? ofPrimary(database, primary) : [{ ...withoutPrimary(database, instances), stopsWrites: true }]),
+    ...database.nodes.flatMap((node) => ofNode(database, node, instances, primary)),
+  ];
+}
+
+function withoutPrimary({ name, nodes }: Database, instances: readonly DatabaseInstance[]): Finding {
+  const isLost = nodes.some((node) => !instances.some((each) => each.node === node));
+  const problem = `no primary answers${nodes.length > 1 ? '; only the standby that has every confirmed commit can take over' : ''}`;
+  if (!isLost) return { problem, advice: `if that lasts, see: feitian rds logs ${name}` };
+  return { problem, advice: 'bring its nodes back. If their disks are lost, see "When all instances are lost" in docs/databases.md' };
+}
+
+function ofPrimary(database: Database, { standbys = [], disk, backups, lostSlots = [] }: DatabaseInstance): Finding[] {
+  const { name, instances, diskBytes } = database;
+  const found: Finding[] = [];
+  const logs = `see: feitian rds logs ${name}`;
+  if (instances > 1 && !standbys.some(({ isSynchronous }) => isSynchronous)) {
+    const effect = instances > 2 ? 'commits wait until one is back' : 'commits are only on the primary, and nobody can take over';
+    found.push({ problem: `no standby confirms commits, so ${effect}`, advice: 'bring a standby back', stopsWrites: instances > 2 });
+  }
+  if (disk && disk.level !== 'ok') {
+    const effect = refusesWrites(disk.level) ? `, so it refuses ${disk.level === 'closed' ? 'connections' : 'writes'}` : '';
+    const finding =
+      disk.usedBytes >= 0.75 * diskBytes
+        ? {
+            problem: `it uses ${formatBytes(disk.usedBytes)} of its ${formatBytes(diskBytes)}${effect}`,
+            advice: `give it more: feitian rds set ${name} --disk ${Math.ceil((2 * diskBytes) / 1024 ** 3)}GiB`,
+          }
+        : { problem: `the disk of its node has only ${formatBytes(disk.freeBytes)} free${effect}`, advice: 'free space on that node' };
+    found.push({ ...finding, stopsWrites: refusesWrites(disk.level) });
+  }
+  if (backups?.problem) found.push({ problem: `its backups fail: ${backups.problem.message}`, advice: logs });
+  if (backups?.check?.problem)
+    found.push({ problem: `the trial restore failed: ${backups.check.problem}`, advice: `make a new backup: feitian rds backup ${name}` });
+  for (const slot of lostSlots)
+    found.push({ problem: `the replication slot ${slot} has lost its log`, advice: 'drop it, and let its client begin again' });
+  return found;
+}
+
+function ofNode(
+  { name, nodes }: Database,
+  node: string,
+  instances: readonly DatabaseInstance[],
+  primary: DatabaseInstance | undefined,
+): Finding[] {
+  const own = instances.find((each) => each.node === node);
+  const logs = `see: feitian rds logs ${name} --node ${node}`;
+  if (!own) {
+    const move = primary && nodes.length > 1 ? `; if it is lost for good: feitian rds set ${name} --leave ${node}` : '';
+    return [{ problem: `${node} does not answer`, advice: `see: feitian dayu ps rds-${name}${move}` }];
+  }
+  if (own.problem !== undefined) return [{ problem: `${node}: ${own.problem}`, advice: logs }];
+  if (own.needsRestart) return [{ problem: `${node} runs with old parameters`, advice: `restart it: feitian rds restart ${name}` }];
+  if (!primary || own === primary) return [];
+  const seen = primary.standbys?.find((each) => each.node === node);
+  if (!seen) return [{ problem: `${node} does not follow the primary (${own.state})`, advice: `if that lasts, ${logs}` }];
+  return seen.lagBytes > LAG_BYTES_MAX ? [{ problem: `${node} is ${formatBytes(seen.lagBytes)} of log behind`, advice: logs }] : [];
+}

@@ -1,0 +1,83 @@
+/** What a workflow waits for, judged by what the keepers say. */
+import type { Database } from '../contract.ts';
+import type { DatabaseInstance } from '../keeper-contract.ts';
+
+export type Goal =
+  /** A primary has applied the record, and the others of `nodes` follow it. `on`: it must be this node. */
+  | { kind: 'ready'; nodes: readonly string[]; on?: string }
+  | { kind: 'synchronous'; node: string }
+  | { kind: 'resting'; nodes: readonly string[] }
+  /** The upgrade on this node has ended, well or not. */
+  | { kind: 'upgraded'; node: string };
+
+/** `isWork`: it takes as long as the data needs. `isProblem`: something has failed, and is tried again. */
+export interface Waiting {
+  why: string;
+  isWork?: boolean;
+  isProblem?: boolean;
+}
+
+/** A standby with more to apply would hold up a switchover, and answer with old data. */
+export const LAG_BYTES_MAX = 64 * 1_048_576;
+
+/** Undefined also while two say that they are, which lasts a moment. */
+export function primaryOf(instances: readonly DatabaseInstance[]): DatabaseInstance | undefined {
+  const primaries = instances.filter(({ state }) => state === 'primary');
+  return primaries.length === 1 ? primaries[0] : undefined;
+}
+
+/** @returns undefined if the goal is reached */
+export function waitingFor(goal: Goal, database: Database, instances: readonly DatabaseInstance[]): Waiting | undefined {
+  const primary = primaryOf(instances);
+  const on = (node: string): DatabaseInstance | undefined => instances.find((each) => each.node === node);
+  switch (goal.kind) {
+    case 'resting': {
+      const node = goal.nodes.find((each) => on(each)?.state !== 'resting');
+      return node === undefined ? undefined : { why: `${node} has not stopped` };
+    }
+    case 'upgraded': {
+      const state = on(goal.node)?.state;
+      return state === 'upgraded' || state === 'notUpgraded' ? undefined : waitingOn(goal.node, on(goal.node));
+    }
+    case 'synchronous':
+      return primary?.standbys?.some(({ node, isSynchronous }) => node === goal.node && isSynchronous)
+        ? undefined
+        : { why: `${goal.node} is not the synchronous standby` };
+    case 'ready': {
+      const troubled = goal.nodes.map(on).find((each) => each?.problem !== undefined);
+      if (troubled) return waitingOn(troubled.node, troubled);
+      if (!primary) return withoutPrimary(database, instances);
+      if (goal.on !== undefined && primary.node !== goal.on) return { why: `the primary is on ${primary.node}, not on ${goal.on}` };
+      if (primary.revision < database.revision || !primary.isRouted) return { why: `${primary.node} has not applied the change` };
+      const standbys = goal.nodes.filter((node) => node !== primary.node);
+      const behind = standbys.map((node) => waitingForStandby(node, on(node), primary, database)).find((each) => each !== undefined);
+      if (behind) return behind;
+      return standbys.length === 0 || primary.standbys!.some(({ isSynchronous }) => isSynchronous)
+        ? undefined
+        : { why: 'no standby is synchronous' };
+    }
+  }
+}
+
+function withoutPrimary({ nodes, state }: Database, instances: readonly DatabaseInstance[]): Waiting {
+  const first = instances.find(({ node }) => node === nodes[0]);
+  return nodes.length === 1 || state === 'creating' ? waitingOn(nodes[0]!, first) : { why: 'there is no primary' };
+}
+
+function waitingForStandby(
+  node: string,
+  own: DatabaseInstance | undefined,
+  primary: DatabaseInstance,
+  { revision }: Database,
+): Waiting | undefined {
+  if (own?.state !== 'standby') return waitingOn(node, own);
+  const seen = primary.standbys?.find((each) => each.node === node);
+  if (!seen || own.revision < revision) return { why: `${node} does not follow the primary` };
+  return seen.lagBytes > LAG_BYTES_MAX ? { why: `${node} is catching up`, isWork: true } : undefined;
+}
+
+function waitingOn(node: string, instance: DatabaseInstance | undefined): Waiting {
+  if (!instance) return { why: `${node} does not answer` };
+  if (instance.problem !== undefined) return { why: `${node}: ${instance.problem}`, isProblem: true };
+  return { why: `${node} is ${instance.state}`, isWork: instance.state === 'copying' || instance.state === 'upgrading' };
+}

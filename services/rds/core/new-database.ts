@@ -1,0 +1,48 @@
+/** The record of a new database: an empty one, or a restored one. */
+import { type Database, RdsError, SIZE_DEFAULT, VERSION_DEFAULT } from '../contract.ts';
+import type { Create, Restore } from '../work-contract.ts';
+
+/** A record without what only the cluster can decide. */
+export type Draft = Omit<Database, 'id' | 'nodes' | 'port' | 'readPort' | 'createdAtMs'> & { port?: number | undefined };
+
+export function emptyDraft({ database: name, user: _, ...given }: Create): Draft {
+  const chosen = { ...SIZE_DEFAULT, version: VERSION_DEFAULT, parameters: {}, ...given };
+  const users = { [name]: { access: 'owner', password: 1 } } as const;
+  return { ...chosen, name, revision: 1, state: 'creating', isReplicated: chosen.instances > 1, users, build: 1 };
+}
+
+/** A database that is restored under its own name takes the place of the removed one, with its address and passwords. */
+export const takesPlaceOf = (name: string, source: Pick<Database, 'name'>): boolean => name === source.name;
+
+/** `version`: of the backup, which may be older than that of the source. */
+export function restoredDraft({ from: _, to, ...given }: Restore, source: Database, version: number): Draft {
+  const { id, name, backups, instances, cpu, memoryMiB, diskBytes, pool, keepMs, parameters } = source;
+  const draft = emptyDraft({
+    instances,
+    cpu,
+    memoryMiB,
+    diskBytes,
+    pool,
+    keepMs,
+    parameters,
+    version,
+    ...(backups ? { backups } : {}),
+    ...given,
+  });
+  const origin = { id, name, ...(backups ? { backups } : {}), moment: momentOf(to) };
+  if (takesPlaceOf(draft.name, source))
+    return { ...draft, origin, users: source.users, revision: source.revision + 1, port: given.port ?? source.port };
+  if (Object.hasOwn(source.users, draft.name)) throw new RdsError('NotPossible', `${name} has a user ${draft.name}; choose another name`);
+  const { [name]: _owner, ...users } = source.users;
+  return { ...draft, origin, users: { ...users, ...draft.users } };
+}
+
+export const momentOf = (to: Restore['to']): number | 'latest' => (to === 'latest' ? to : Date.parse(to));
+
+/** One name may have stood for several databases. The source is the newest one that existed at the moment. Errors: UnknownDatabase. */
+export function sourceOf(all: readonly Database[], from: string, moment: number | 'latest'): Database {
+  const named = all.filter(({ name, id }) => name === from || id === from).sort((a, b) => a.createdAtMs - b.createdAtMs);
+  const found = named.findLast(({ createdAtMs }) => moment === 'latest' || createdAtMs <= moment) ?? named[0];
+  if (!found) throw new RdsError('UnknownDatabase', `there is no database ${from}, and no backup of one; see: feitian rds ls`);
+  return found;
+}

@@ -1,0 +1,88 @@
+/** What Patroni is told: the settings that all instances share in Nuwa, and the file of one instance. */
+import { ADMIN, type Database, PATRONI_PATH } from '../contract.ts';
+import { REPLICATOR, settingsOf } from './postgres-settings.ts';
+
+/** Patroni puts these on the command line of Postgres, and takes them only from its shared settings. */
+const SHARED =
+  /^(wal_level|hot_standby|wal_keep_size|wal_log_hints|track_commit_timestamp|max_(connections|wal_senders|prepared_transactions|locks_per_transaction|replication_slots|worker_processes))$/;
+
+/** Each major version is a group of its own, because its files have another identifier. */
+export const scopeOf = ({ id, version }: Pick<Database, 'id' | 'version'>): string => `${id}-${version}`;
+
+export function sharedSettings(database: Database): object {
+  return {
+    // The shortest lock that Patroni allows. A primary that can't renew it stops after `loop_wait` and twice `retry_timeout`.
+    ttl: 20,
+    loop_wait: 2,
+    retry_timeout: 4,
+    // A standby takes over from a primary that needs longer to start or to stop.
+    primary_start_timeout: 15,
+    primary_stop_timeout: 15,
+    // A commit is confirmed when a standby has it, and only that standby can take over.
+    synchronous_mode: true,
+    // With two instances, the primary goes on alone. Its standby can't take over until it has caught up.
+    synchronous_mode_strict: database.instances > 2,
+    // The synchronous standby has every confirmed commit, however much other log it lacks.
+    maximum_lag_on_failover: Number.MAX_SAFE_INTEGER,
+    // While Nuwa is away, the primary goes on as long as all others answer it.
+    failsafe_mode: true,
+    ignore_slots: [{ type: 'logical' }],
+    postgresql: {
+      use_pg_rewind: true,
+      remove_data_directory_on_rewind_failure: true,
+      remove_data_directory_on_diverged_timelines: true,
+      parameters: Object.fromEntries(Object.entries(settingsOf(database)).filter(([name]) => SHARED.test(name))),
+    },
+  };
+}
+
+export interface PatroniPlace {
+  node: string;
+  /** `host:port` of Postgres and of Patroni's own interface: where they listen, and where other nodes reach them. */
+  postgres: { listen: string; connect_address: string };
+  api: { listen: string; connect_address: string };
+  zookeeper: readonly string[];
+  bin: string;
+  dataDir: string;
+  /** Paths for the keeper's settings, its access rules, the socket, and a file in which Patroni keeps passwords. */
+  files: { settings: string; rules: string; sockets: string; passwords: string };
+  passwords: { admin: string; replicator: string; patroni: string };
+  hasData: boolean;
+}
+
+export function patroniFile(database: Database, place: PatroniPlace): object {
+  const { node, files, passwords } = place;
+  const scope = scopeOf(database);
+  // The keeper makes the first files. Patroni must never begin an empty database in the place of a lost one.
+  const bootstrap = { dcs: sharedSettings(database), method: 'never', never: { command: 'false' } };
+  return {
+    name: node,
+    namespace: PATRONI_PATH,
+    scope,
+    log: {
+      deduplicate_heartbeat_logs: true,
+      format: '%(asctime)s patroni %(levelname)s: %(message)s',
+      loggers: { 'patroni.postgresql.connection': 'WARNING' },
+    },
+    restapi: { ...place.api, authentication: { username: 'patroni', password: passwords.patroni } },
+    zookeeper: { hosts: place.zookeeper, auth_data: { digest: `${scope}:${passwords.patroni}` }, set_acls: { own: ['ALL'] } },
+    ...(place.hasData ? { bootstrap } : {}),
+    postgresql: {
+      ...place.postgres,
+      bin_dir: place.bin,
+      data_dir: place.dataDir,
+      custom_conf: files.settings,
+      pgpass: files.passwords,
+      use_unix_socket: true,
+      use_unix_socket_repl: true,
+      parameters: { unix_socket_directories: files.sockets, hba_file: files.rules },
+      authentication: {
+        superuser: { username: ADMIN, password: passwords.admin },
+        replication: { username: REPLICATOR, password: passwords.replicator },
+      },
+      basebackup: [{ checkpoint: 'fast' }],
+    },
+    watchdog: { mode: 'off' },
+    tags: { sync_priority: database.nextPrimary === node ? 1 : 0 },
+  };
+}

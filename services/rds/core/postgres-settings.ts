@@ -1,0 +1,72 @@
+/** The settings of Postgres for a database, and who may connect. */
+import { ADMIN, type Database } from '../contract.ts';
+import type { DiskLevel } from '../keeper-contract.ts';
+
+export type Settings = Readonly<Record<string, string>>;
+
+/** The user of the standbys. */
+export const REPLICATOR = 'feitian_replicator';
+const MIB = 1_048_576;
+
+const megabytes = (mib: number): string => `${Math.floor(mib)}MB`;
+
+export function settingsOf({ memoryMiB, diskBytes, parameters }: Pick<Database, 'memoryMiB' | 'diskBytes' | 'parameters'>): Settings {
+  const diskMiB = diskBytes / MIB;
+  return {
+    max_connections: '100',
+    shared_buffers: megabytes(memoryMiB / 4),
+    effective_cache_size: megabytes((3 * memoryMiB) / 4),
+    max_wal_size: megabytes(Math.min(diskMiB / 8, 8_192)),
+    min_wal_size: '32MB',
+    // A standby or a slot that nobody reads keeps no more log than this.
+    max_slot_wal_keep_size: megabytes(diskMiB / 4),
+    temp_file_limit: megabytes(diskMiB / 4),
+    log_min_duration_statement: '1s',
+    log_checkpoints: 'off',
+    timezone: 'UTC',
+    log_timezone: 'UTC',
+    default_text_search_config: 'pg_catalog.english',
+    // A frozen standby holds up commits for this long.
+    wal_sender_timeout: '12s',
+    wal_receiver_timeout: '10s',
+    wal_receiver_status_interval: '2s',
+    // Otherwise the primary cleans up rows that long queries on a standby still need, and they are cancelled.
+    hot_standby_feedback: 'on',
+    ...parameters,
+    wal_level: 'logical',
+    wal_log_hints: 'on',
+    wal_keep_size: '32MB',
+    max_wal_senders: '10',
+    hot_standby: 'on',
+    // A standby keeps its log until the primary has archived it, so that a failover leaves no gap.
+    archive_mode: 'always',
+    // The most that is lost with the disks of all instances.
+    archive_timeout: '60s',
+    // The keeper reads the messages.
+    lc_messages: 'C',
+    log_parameter_max_length: '0',
+  };
+}
+
+export const refusesWrites = (level: DiskLevel): boolean => level === 'readOnly' || level === 'closed';
+
+export function settingsText(settings: Settings): string {
+  const quoted = (value: string): string => `'${value.replaceAll(/['\\]/g, '$&$&')}'`;
+  return Object.entries(settings)
+    .map(([name, value]) => `${name} = ${quoted(value)}\n`)
+    .join('');
+}
+
+/** Only Postgres's own user can reach the socket. PgBouncer passes clients on through it. */
+export function accessRules(isClosed: boolean): string {
+  const clients = isClosed ? 'reject' : 'scram-sha-256';
+  return [
+    `local all ${ADMIN} trust`,
+    `local replication ${REPLICATOR} trust`,
+    `host all ${ADMIN} all scram-sha-256`,
+    `host replication ${REPLICATOR} all scram-sha-256`,
+    `local all all ${clients}`,
+    `host all all all ${clients}`,
+    '',
+  ].join('\n');
+}

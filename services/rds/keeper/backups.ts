@@ -1,0 +1,225 @@
+/**
+ * The backups of a running instance. The primary archives its log, makes a base backup each day, and restores the newest one each week as a trial.
+ *
+ * A standby keeps each file of its log until the primary has archived it. If it takes over, it archives what is left, so a failover leaves no gap.
+ */
+import { existsSync } from 'node:fs';
+import { z } from 'zod';
+import { Archiver, answerRequests, isSegment, MARKER, placeOf, timelineOf } from '../../archive/client.ts';
+import type { ArchiveStatus } from '../../archive/contract.ts';
+import { readJson, writeJson } from '../../backup/client.ts';
+import type { BackupStore } from '../../backup/contract.ts';
+import { FeitianError, messageOf } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import { findSpan } from '../backup-store.ts';
+import { type Database, RdsError } from '../contract.ts';
+import { DROP_LOG_FREE_BYTES } from '../core/disk-level.ts';
+import { settingsOf } from '../core/postgres-settings.ts';
+import type { DatabaseInstance } from '../keeper-contract.ts';
+import { inEachDatabase, type Socket, urlOf } from './connect.ts';
+import { assertRoomForCopy } from './disk.ts';
+import type { Surroundings } from './engine.ts';
+import { discard } from './home.ts';
+import { restoreInto } from './make-data.ts';
+
+/** Beside the data directory, which Patroni copies and empties. */
+export const REQUESTS = '../log-requests';
+
+const CHECK_FILE = 'check.json';
+const checkSchema = z.object({ atMs: z.number(), problem: z.string().optional() });
+const CHECK_EVERY_MS = { passed: 7 * 86_400_000, failed: 3_600_000 };
+/** Less than the time that Postgres's command waits for an answer. */
+const STANDBY_WAIT = { ms: 45_000, everyMs: 1_000 };
+
+export interface BackupsOptions {
+  surroundings: Surroundings;
+  database(): Database;
+  store: BackupStore;
+  socket: Socket;
+  bin: string;
+  /** What the primary says about itself, if it answers. */
+  primary(): Promise<DatabaseInstance | undefined>;
+}
+
+export class InstanceBackups {
+  archived: string | undefined;
+  readonly #options: BackupsOptions;
+  readonly #dataDir: string;
+  readonly #stopping = new AbortController();
+  readonly #answering: Promise<void>;
+  #archiver: Archiver | undefined;
+  #status: ArchiveStatus = {};
+  /** Null: there has been none. Undefined: not read yet. */
+  #check: z.output<typeof checkSchema> | null | undefined;
+  #checking: Promise<void> | undefined;
+  #checkedBaseAtMs: number | undefined;
+  #isLeaving = false;
+  /** The last segment that the primary is known to have archived. */
+  #primaryArchived = '';
+
+  constructor(options: BackupsOptions) {
+    this.#options = options;
+    const { home, log } = options.surroundings;
+    this.#dataDir = `${home.real}/${options.database().version}`;
+    const asked = { dataDir: this.#dataDir, requests: REQUESTS, runAs: home.runAs, signal: this.#stopping.signal };
+    this.#answering = answerRequests(asked, (file, path) => this.#take(file, path)).catch((error) =>
+      log.error({ error }, 'archive.broken_off'),
+    );
+  }
+
+  get status(): DatabaseInstance['backups'] {
+    return this.#archiver && { ...this.#status, ...(this.#check ? { check: this.#check } : {}) };
+  }
+
+  /** Call this after each look at Postgres. */
+  follow(isStandby: boolean): void {
+    if (isStandby) return void this.#stopArchiver();
+    this.#ensureArchiver();
+    const check = this.#check;
+    const isDue = !check || Date.now() - check.atMs > CHECK_EVERY_MS[check.problem === undefined ? 'passed' : 'failed'];
+    if (isDue && this.#status.moments?.length && !this.#status.problem)
+      this.#checking ??= this.#checkIfDue()
+        .catch((error) => this.#options.surroundings.log.warn({ error: messageOf(error) }, 'backup.not_checked'))
+        .finally(() => (this.#checking = undefined));
+  }
+
+  /** Errors: BackupFailed. */
+  flush(): Promise<void> {
+    return this.#unlessFailing(this.#ensureArchiver().flush());
+  }
+
+  /** `isNew`: also if there is one. @returns why its trial restore failed. Errors: BackupFailed. */
+  async backUp(isNew: boolean): Promise<string | undefined> {
+    await this.#unlessFailing(this.#ensureArchiver().backUp(isNew));
+    while (this.#checking) await this.#checking;
+    if (this.#check && this.#check.problem === undefined && this.#checkedBaseAtMs === this.#status.baseAtMs) return undefined;
+    const checking = this.#tryRestore();
+    this.#checking = checking.catch(() => {}).finally(() => (this.#checking = undefined));
+    await checking;
+    return this.#check?.problem;
+  }
+
+  /** Postgres is about to stop, and would wait for each answer. */
+  leave(): void {
+    this.#isLeaving = true;
+  }
+
+  /** After Postgres has stopped, because it hands over the end of its log while it stops. */
+  async stop(): Promise<void> {
+    this.#stopping.abort(new Error('the instance stops'));
+    await Promise.all([this.#stopArchiver(), this.#answering, this.#checking]);
+  }
+
+  /** The archiver would wait for ever for a store that is away. */
+  async #unlessFailing(work: Promise<void>): Promise<void> {
+    const over = new AbortController();
+    const startedMs = performance.now();
+    const failing = async (): Promise<void> => {
+      while (!over.signal.aborted) {
+        await pause(1_000, over.signal);
+        const { problem } = this.#status;
+        // A problem from before may be over, and Postgres tries again within some seconds.
+        if (problem && !problem.isBase && performance.now() - startedMs > 10_000) throw new Error(problem.message);
+      }
+    };
+    try {
+      await Promise.race([work, failing()]);
+    } catch (cause) {
+      throw new RdsError('BackupFailed', reasonOf(cause), { cause });
+    } finally {
+      over.abort();
+    }
+  }
+
+  async #take(file: string, path: string): Promise<string> {
+    const untilMs = performance.now() + STANDBY_WAIT.ms;
+    while (existsSync(`${this.#dataDir}/standby.signal`)) {
+      if (!isCovered(file, this.#primaryArchived))
+        this.#primaryArchived = (await this.#options.primary().catch(() => undefined))?.archived ?? '';
+      if (isCovered(file, this.#primaryArchived)) return 'ok';
+      if (this.#isLeaving || performance.now() > untilMs)
+        throw new Error('the primary has not archived this file yet, so the standby keeps it');
+      await pause(STANDBY_WAIT.everyMs, this.#stopping.signal);
+      this.#stopping.signal.throwIfAborted();
+    }
+    const answer = await this.#ensureArchiver().take(file, path);
+    if (isSegment(file)) this.archived = file;
+    return answer;
+  }
+
+  #ensureArchiver(): Archiver {
+    if (this.#archiver) return this.#archiver;
+    this.#stopping.signal.throwIfAborted();
+    const { surroundings, database, store, socket } = this.#options;
+    const archiver = new Archiver({
+      cluster: database().id,
+      databaseUrl: urlOf(socket),
+      dataDir: this.#dataDir,
+      runAs: surroundings.home.runAs,
+      store,
+      keepMs: () => database().keepMs,
+      followsTimelines: true,
+      freeBytesMin: DROP_LOG_FREE_BYTES,
+      onStatus: (status) => (this.#status = status),
+      log: surroundings.log,
+    });
+    archiver.start({ answers: false });
+    return (this.#archiver = archiver);
+  }
+
+  async #stopArchiver(): Promise<void> {
+    const archiver = this.#archiver;
+    this.#archiver = this.#check = undefined;
+    this.#status = {};
+    await archiver?.stop();
+  }
+
+  async #checkIfDue(): Promise<void> {
+    if (this.#check !== undefined) return await this.#tryRestore();
+    this.#check = (await readJson(this.#options.store, CHECK_FILE, checkSchema)) ?? null;
+  }
+
+  /** Restores the newest moment, and reads every table, so that Postgres verifies its checksums. */
+  async #tryRestore(): Promise<void> {
+    const { surroundings, database, store, bin } = this.#options;
+    const { home, log } = surroundings;
+    const { signal } = this.#stopping;
+    const files = { home, output: { write: () => {} }, bin, directory: 'trial', signal };
+    const settings = { ...settingsOf(database()), archive_mode: 'off', shared_buffers: '32MB', fsync: 'off' };
+    let problem: string | undefined;
+    try {
+      await assertRoomForCopy(home, database().version);
+      const span = await findSpan(store, 'latest');
+      this.#checkedBaseAtMs = span.fromMs;
+      await restoreInto(files, { store, span, moment: 'latest' }, settings, readAllTables);
+    } catch (error) {
+      signal.throwIfAborted();
+      problem = reasonOf(error);
+    } finally {
+      await discard(home, files.directory);
+    }
+    log[problem === undefined ? 'info' : 'error']({ problem }, 'backup.checked');
+    this.#check = { atMs: Date.now(), ...(problem === undefined ? {} : { problem }) };
+    await writeJson(store, CHECK_FILE, this.#check);
+  }
+}
+
+/** Without this file the archiver writes nothing, because the directory may be a disk that is not mounted. */
+export const claimStore = (store: BackupStore, { id }: Database): Promise<void> => writeJson(store, MARKER, { clusterDir: id });
+
+/** Whether the primary has archived a file. It archives in order, and the history of a timeline before its segments. */
+function isCovered(file: string, archived: string): boolean {
+  if (archived === '') return false;
+  return isSegment(file) ? placeOf(file) <= placeOf(archived) : timelineOf(file) <= timelineOf(archived);
+}
+
+const reasonOf = (error: unknown): string => (error instanceof FeitianError ? error.reason : messageOf(error));
+
+async function readAllTables(socket: Socket): Promise<void> {
+  await inEachDatabase(socket, async (sql) => {
+    await sql.unsafe('set enable_indexonlyscan = off; set enable_indexscan = off; set enable_bitmapscan = off');
+    const tables =
+      await sql`select oid::regclass::text as name from pg_class where relkind in ('r', 'm', 't') and relispopulated and relpersistence = 'p'`;
+    for (const { name } of tables) await sql.unsafe(`select count(*) from only ${name}`);
+  });
+}

@@ -1,0 +1,28 @@
+import { hasCode } from '../../base/errors.ts';
+import { RdsError } from '../contract.ts';
+import { type Settings, settingsText } from '../core/postgres-settings.ts';
+import { runTool, type Starter } from './child.ts';
+import { withSql } from './connect.ts';
+import { writeOwn } from './home.ts';
+import type { RunningInstance } from './running.ts';
+
+const FILE = 'trial.conf';
+
+/** Lets Postgres read the settings without starting. @returns whether those of `changed` need a restart. Errors: InvalidParameter. */
+export async function checkParameters(
+  starter: Starter,
+  { bin, socket }: Pick<RunningInstance, 'bin' | 'socket'>,
+  { settings, changed, signal }: { settings: Settings; changed: readonly string[]; signal: AbortSignal },
+): Promise<boolean> {
+  const { home } = starter;
+  await writeOwn(home, FILE, settingsText(settings));
+  try {
+    await runTool(starter, [`${bin}/postgres`, '-C', 'port', '-D', home.at(''), `--config-file=${home.at(FILE)}`], signal);
+  } catch (cause) {
+    if (!hasCode(cause, 'PostgresFailed')) throw cause;
+    const said = [...String(cause.details.log).matchAll(/(?:LOG|HINT|DETAIL|FATAL): {2}(?!configuration file)(.*?)(?: in file .*)?$/gm)];
+    throw new RdsError('InvalidParameter', said.map(([, text]) => text).join('. ') || cause.reason, { cause });
+  }
+  const fixed = await withSql(socket, (sql) => sql`select lower(name) as name from pg_settings where context = 'postmaster'`);
+  return fixed.some(({ name }) => changed.includes(name));
+}

@@ -1,0 +1,57 @@
+import postgres from 'postgres';
+import { ADMIN } from '../contract.ts';
+
+export type Sql = postgres.Sql;
+
+/** Where a Postgres on this node has its socket. */
+export interface Socket {
+  sockets: string;
+  port: number;
+}
+
+/** The keeper's own changes wait for no standby: the next primary makes them again. Nothing that people have set for their sessions applies. */
+const SESSION = {
+  application_name: 'feitian',
+  synchronous_commit: 'local',
+  default_transaction_read_only: 'off',
+  default_transaction_isolation: 'read committed',
+  statement_timeout: '0',
+  search_path: 'pg_catalog',
+  log_min_duration_statement: '-1',
+};
+
+/** Opens one connection as the administrator, and closes it after `use`. */
+export async function withSql<T>({ sockets, port }: Socket, use: (sql: Sql) => Promise<T>, database = 'postgres'): Promise<T> {
+  const sql = postgres({
+    host: sockets,
+    port,
+    user: ADMIN,
+    database,
+    max: 1,
+    max_lifetime: null,
+    connect_timeout: 60,
+    backoff: false,
+    fetch_types: false,
+    onnotice: () => {},
+    connection: SESSION as never,
+  });
+  try {
+    return await use(sql);
+  } finally {
+    await sql.end({ timeout: 1 });
+  }
+}
+
+/** The same place for the archiver. */
+export const urlOf = ({ sockets, port }: Socket): string =>
+  `postgres://${ADMIN}@localhost/postgres?${new URLSearchParams({ host: sockets, port: String(port), ...SESSION })}`;
+
+/** Runs `use` in each database that accepts connections. */
+export async function inEachDatabase<T>(socket: Socket, use: (sql: Sql, name: string) => Promise<T>): Promise<T[]> {
+  const names = await withSql(socket, (sql) => sql`select datname from pg_database where datallowconn and datconnlimit <> -2 order by 1`);
+  const results: T[] = [];
+  for (const { datname } of names) results.push(await withSql(socket, (sql) => use(sql, datname), datname));
+  return results;
+}
+
+export const quoteName = (name: string): string => `"${name.replaceAll('"', '""')}"`;

@@ -1,0 +1,51 @@
+/** How much an instance has on its disk, and whether the disk still takes writes. */
+import { constants, lstat, open, readdir, statfs } from 'node:fs/promises';
+import { formatBytes } from '../../base/units.ts';
+import { RdsError } from '../contract.ts';
+import { diskLevel, ROOM_TO_SPARE_BYTES } from '../core/disk-level.ts';
+import type { DatabaseInstance } from '../keeper-contract.ts';
+import type { Home } from './home.ts';
+
+/** Counting the files takes long if there are many. So it is done at this interval, and whenever the free space has changed by a hundredth of the limit. */
+const COUNT_EVERY_MS = 10_000;
+
+async function bytesOf(path: string): Promise<number> {
+  const found = await lstat(path).catch(() => undefined); // Postgres deletes files all the time
+  if (!found?.isDirectory()) return found?.size ?? 0;
+  let bytes = 0;
+  for (const name of await readdir(path).catch(() => [])) bytes += await bytesOf(`${path}/${name}`);
+  return bytes;
+}
+
+async function freeBytesOf({ real }: Home): Promise<number> {
+  const { bavail, bsize } = await statfs(real);
+  return bavail * bsize;
+}
+
+/** Errors: NoRoom. */
+export async function assertRoomForCopy(home: Home, version: number): Promise<void> {
+  const [needed, free] = [(await bytesOf(home.at(version))) + ROOM_TO_SPARE_BYTES, await freeBytesOf(home)];
+  if (free < needed)
+    throw new RdsError('NoRoom', `a copy of the database needs ${formatBytes(needed)}, and its node has ${formatBytes(free)} free`);
+}
+
+export class DiskUse {
+  now: DatabaseInstance['disk'];
+  #counted = { atMs: Number.NEGATIVE_INFINITY, freeBytes: 0, usedBytes: 0 };
+
+  async measure(home: Home, version: number, limitBytes: number): Promise<void> {
+    const freeBytes = await freeBytesOf(home);
+    const isOld =
+      performance.now() - this.#counted.atMs > COUNT_EVERY_MS || Math.abs(freeBytes - this.#counted.freeBytes) > limitBytes / 100;
+    if (isOld) this.#counted = { atMs: performance.now(), freeBytes, usedBytes: await bytesOf(home.at(version)) };
+    const use = { usedBytes: this.#counted.usedBytes, freeBytes };
+    this.now = { ...use, level: diskLevel(use, limitBytes, this.now?.level ?? 'ok') };
+  }
+}
+
+/** Writes over the same bytes each time, so that it needs no free space. */
+export async function probeDisk({ real }: Home): Promise<void> {
+  await using file = await open(`${real}/probe`, constants.O_WRONLY | constants.O_CREAT, 0o600);
+  await file.write(String(Date.now()), 0);
+  await file.datasync();
+}

@@ -1,0 +1,40 @@
+import { implement } from '../../kuafu/server.ts';
+import { RdsError } from '../contract.ts';
+import { keeperService } from '../keeper-contract.ts';
+import { checkParameters } from './check-parameters.ts';
+import type { Surroundings } from './engine.ts';
+import type { Keeper } from './keeper.ts';
+import type { RunningInstance } from './running.ts';
+import { checkUpgrade } from './upgrade-data.ts';
+
+export function keeperCalls(keeper: Keeper, surroundings: Surroundings) {
+  /** The rights of a caller are checked for the database that it names. */
+  const named = (database: string): Keeper => {
+    if (database !== keeper.database.name) throw new RdsError('UnknownDatabase', `this is not an instance of ${database}`);
+    return keeper;
+  };
+  const primary = (database: string): RunningInstance => {
+    const { running, status } = named(database);
+    if (!running || status.state !== 'primary') throw new RdsError('NotPossible', `${status.node} is not the primary of ${database}`);
+    return running;
+  };
+  const done = (): Record<string, never> => ({});
+  return implement(keeperService, {
+    status: async ({ database }) => named(database).status,
+    checkParameters: async ({ database, parameters: settings, changed }, { signal }) => ({
+      needsRestart: await checkParameters(surroundings, primary(database), { settings, changed, signal }),
+    }),
+    async restartIfNeeded({ database }) {
+      const { running, status } = named(database);
+      if (status.needsRestart) await running?.engine?.restart();
+      return {};
+    },
+    switchover: ({ database, to }) => primary(database).engine!.switchover(to).then(done),
+    flushLog: ({ database }) => primary(database).backups.flush().then(done),
+    backUp: async ({ database, isNew }) => ({ problem: await primary(database).backups.backUp(isNew) }),
+    async checkUpgrade({ database, to }, { signal }) {
+      const { socket } = primary(database);
+      return await checkUpgrade(await keeper.upgradeOf(to, signal), socket.port).then(done);
+    },
+  });
+}

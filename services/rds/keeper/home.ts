@@ -1,0 +1,74 @@
+/**
+ * The directory of an instance in its volume, and the guard that ends Postgres with its keeper.
+ *
+ *     <id>/18/             the files of Postgres, by major version
+ *     <id>/18.new/         the same while they are made
+ *     <id>/trial/          a trial restore
+ *     <id>/settings.conf   and the other files that the keeper writes
+ *
+ * Postgres leaves the keeper's process group, and must not outlive the keeper: nobody would stop it when another one takes over. The guard is a shell that waits
+ * at a pipe. When the keeper ends, however it ends, the guard kills the keeper's group and every Postgres in the directory.
+ *
+ * If we are root, Postgres runs as another user, who may not be able to enter the directories above. It gets there through the guard's working directory in /proc.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chown, mkdir, mkdtemp, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
+import type { UserIds } from '../../base/run-program.ts';
+
+const GUARD = `read -r _; kill -KILL -"$1"; for f in */postmaster.pid; do read -r pid <"$f" && kill -KILL "\${pid#-}"; done; rm -rf "$2"`;
+
+export interface Home {
+  /** For us. */
+  readonly real: string;
+  /** A path in the directory, as Postgres can use it. So can we. */
+  at(name: string | number): string;
+  /** Directory of Postgres's socket, whose path must be short. Programs start there. */
+  readonly sockets: string;
+  readonly runAs: UserIds | undefined;
+  /** Resolves if the guard is killed. Paths from `at` lead nowhere then. */
+  readonly lost: Promise<unknown>;
+}
+
+export async function openHome(directory: string, runAs: UserIds | undefined): Promise<Home> {
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const real = await realpath(directory);
+  const sockets = await mkdtemp(join(await realpath('/tmp'), 'feitian-rds-'));
+  if (runAs) for (const path of [real, sockets]) await chown(path, runAs.uid, runAs.gid);
+  const guard = spawn('/bin/sh', ['-c', GUARD, 'guard', String(process.pid), sockets], {
+    cwd: real,
+    env: { PATH: process.env.PATH },
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+    ...runAs,
+  });
+  await once(guard, 'spawn');
+  const root = runAs && process.platform === 'linux' ? `/proc/${guard.pid}/cwd` : real;
+  return { real, at: (name) => join(root, String(name)), sockets, runAs, lost: once(guard, 'exit') };
+}
+
+/** Replaces a file that only Postgres's user can read. */
+export async function writeOwn({ at, runAs }: Home, name: string, text: string): Promise<void> {
+  await replaceFile(at(`${name}.next`), text);
+  if (runAs) await chown(at(`${name}.next`), runAs.uid, runAs.gid);
+  await rename(at(`${name}.next`), at(name));
+}
+
+export const hasData = (home: Home, version: number): Promise<boolean> =>
+  stat(home.at(`${version}/global/pg_control`)).then(
+    () => true,
+    (error) => {
+      if (error.code !== 'ENOENT') throw error;
+      return false;
+    },
+  );
+
+export const discard = (home: Home, name: string | number): Promise<void> => rm(home.at(name), { recursive: true, force: true });
+
+/** Deletes the files of all other versions. */
+export async function keepVersions(home: Home, versions: readonly (number | undefined)[]): Promise<void> {
+  for (const name of await readdir(home.real))
+    if (/^\d+(\.new)?$/.test(name) && !versions.includes(Number.parseInt(name, 10))) await discard(home, name);
+}

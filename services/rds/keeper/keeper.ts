@@ -1,0 +1,216 @@
+/** The keeper of one instance. It does what the record says (core/duty.ts), and begins again when that changes or fails. */
+import { readFile } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { FeitianError, messageOf } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { findSpan, storeOf } from '../backup-store.ts';
+import { type Database, RdsError } from '../contract.ts';
+import { type Duty, dutyOf } from '../core/duty.ts';
+import { primaryOf } from '../core/goals.ts';
+import { accessRules, settingsOf } from '../core/postgres-settings.ts';
+import type { DatabaseInstance } from '../keeper-contract.ts';
+import type { Keepers } from '../keepers.ts';
+import type { PostgresBuild } from '../programs-contract.ts';
+import { claimStore } from './backups.ts';
+import type { Surroundings } from './engine.ts';
+import { hasData, writeOwn } from './home.ts';
+import { killPostgres } from './kill-postgres.ts';
+import { makeData } from './make-data.ts';
+import { RULES_FILE } from './private-postgres.ts';
+import { InstanceRoutes } from './routes.ts';
+import { GaveUp, RunningInstance } from './running.ts';
+import { type Upgrade, upgradeData } from './upgrade-data.ts';
+import { applyUsers } from './users.ts';
+
+/** The first new start comes at once. One that fails again waits. One that has given up leaves the standbys time to take over. */
+const AGAIN_MS = { first: 200, later: 3_000, gaveUp: 8_000 };
+const LOOK_FOR_PRIMARY_MS = 500;
+const BUILD_FILE = 'build.json';
+
+export interface KeeperOptions {
+  surroundings: Surroundings;
+  pangu: PanguClient;
+  keepers: Keepers;
+}
+
+export class Keeper {
+  running: RunningInstance | undefined;
+  readonly #options: KeeperOptions;
+  readonly #routes: InstanceRoutes;
+  /** These change with a restart of the keeper, so that the instances change one after the other. */
+  readonly #atStart: Pick<Database, 'pool' | 'build'>;
+  readonly #stopping = new AbortController();
+  readonly #working: Promise<void>;
+  /** The last record. It is `#isGone` if the database was removed. */
+  #database: Database;
+  #isGone = false;
+  #duty: { duty: Duty; over: AbortController } | undefined;
+  #state: DatabaseInstance['state'] = 'starting';
+  #problem: string | undefined;
+
+  constructor(options: KeeperOptions, database: Database) {
+    this.#options = options;
+    this.#database = this.#atStart = database;
+    const { ports } = options.surroundings;
+    this.#routes = new InstanceRoutes(
+      options.surroundings,
+      database.name,
+      database.pool ? ports.pool : ports.postgres,
+      this.#stopping.signal,
+    );
+    this.#working = this.#work();
+  }
+
+  get database(): Database {
+    return this.#database;
+  }
+
+  get status(): DatabaseInstance {
+    const { node } = this.#options.surroundings;
+    const running = this.running?.status;
+    return { node, revision: 0, state: this.#state, ...running, problem: running?.problem ?? this.#problem };
+  }
+
+  /** Call this with each new record; undefined if the database is gone. */
+  follow(database: Database | undefined): void {
+    this.#database = database ?? this.#database;
+    this.#isGone = database === undefined;
+    if (!isDeepStrictEqual(this.#wanted, this.#duty?.duty)) this.#duty?.over.abort(new Error('the record has changed'));
+  }
+
+  async stop(): Promise<void> {
+    this.#routes.set([]);
+    this.#stopping.abort(new Error('the keeper stops'));
+    await this.#working;
+  }
+
+  async upgradeOf(to: number, signal: AbortSignal): Promise<Upgrade> {
+    const { home, output, programs } = this.#options.surroundings;
+    const { version } = this.#database;
+    const [old, next] = [await this.#build(version, true), await programs.postgres({ version: to, tools: true })];
+    return {
+      home,
+      output,
+      from: { version, bin: old.bin },
+      to: { version: to, bin: next.bin },
+      settings: settingsOf(this.#database),
+      signal,
+    };
+  }
+
+  get #wanted(): Duty {
+    return dutyOf(this.#isGone ? undefined : this.#database, this.#options.surroundings.node);
+  }
+
+  async #work(): Promise<void> {
+    const { home, log } = this.#options.surroundings;
+    while (!this.#stopping.signal.aborted) {
+      const { duty, over } = (this.#duty = { duty: this.#wanted, over: new AbortController() });
+      const signal = AbortSignal.any([over.signal, this.#stopping.signal]);
+      try {
+        killPostgres(home);
+        await this.#do(duty, signal);
+        this.#problem = undefined;
+      } catch (error) {
+        if (signal.aborted) continue;
+        const isFirst = this.#problem === undefined;
+        this.#problem = error instanceof FeitianError ? error.reason : messageOf(error);
+        log.error({ problem: this.#problem }, 'instance.failed');
+        if (duty.kind === 'upgrade') await this.#wait('notUpgraded', signal);
+        else
+          await pause(
+            AGAIN_MS[error instanceof GaveUp && this.#database.nodes.length > 1 ? 'gaveUp' : isFirst ? 'first' : 'later'],
+            signal,
+          );
+      }
+    }
+  }
+
+  async #do(duty: Duty, signal: AbortSignal): Promise<void> {
+    if (duty.kind === 'run') return await this.#run(signal);
+    this.#problem = undefined;
+    if (duty.kind === 'rest') return await this.#wait('resting', signal);
+    this.#state = 'upgrading';
+    await upgradeData(await this.upgradeOf(duty.to, signal));
+    await this.#wait('upgraded', signal);
+  }
+
+  async #wait(state: DatabaseInstance['state'], signal: AbortSignal): Promise<void> {
+    this.#state = state;
+    while (!signal.aborted) await pause(3_600_000, signal);
+    this.#state = 'starting';
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { surroundings, pangu } = this.#options;
+    const { version, isReplicated } = this.#database;
+    this.#state = 'copying';
+    const build = await this.#build(version, isReplicated);
+    await this.#ensureData(build, signal).finally(() => (this.#state = 'starting'));
+    signal.throwIfAborted();
+    // The instance keeps its version and its kind to its end, whatever the record says by then.
+    const database = (): Database => ({ ...this.#database, version, isReplicated });
+    const primary = (): Promise<DatabaseInstance | undefined> => this.#primary();
+    const store = storeOf(this.#database, pangu);
+    const onProblem = (problem: string | undefined): void => void (this.#problem = problem);
+    this.running = new RunningInstance({
+      surroundings,
+      database,
+      store,
+      primary,
+      build,
+      routes: this.#routes,
+      pool: this.#atStart.pool,
+      keepersAlive: async () => (await this.#options.keepers.of(this.#database)).size,
+      onProblem,
+    });
+    await this.running.run(signal).finally(() => (this.running = undefined));
+  }
+
+  /** A standby gets its files from Patroni. Nothing ever takes the place of lost files by itself. */
+  async #ensureData({ bin }: PostgresBuild, signal: AbortSignal): Promise<void> {
+    const { surroundings, pangu } = this.#options;
+    const { home, node, key } = surroundings;
+    const database = this.#database;
+    const { version, state, nodes, origin, isReplicated } = database;
+    if (await hasData(home, version)) return;
+    if (state !== 'creating' || nodes[0] !== node) {
+      if (isReplicated) return await this.#untilPrimary(signal);
+      throw new RdsError(
+        'NotPossible',
+        `its files are not in ${home.real}. If they are lost, see "When all instances are lost" in docs/databases.md`,
+      );
+    }
+    await claimStore(storeOf(database, pangu), database);
+    await writeOwn(home, RULES_FILE, accessRules(true));
+    const store = origin && storeOf(origin, pangu);
+    const source = store && { store, span: await findSpan(store, origin.moment), moment: origin.moment };
+    const settings = { ...settingsOf(database), archive_mode: 'off' };
+    await makeData({ ...surroundings, bin, signal }, database, {
+      source,
+      settings,
+      prepare: (socket) => applyUsers(socket, database, key),
+    });
+  }
+
+  /** Without a primary, Patroni would look for one only every 10 s. */
+  async #untilPrimary(signal: AbortSignal): Promise<void> {
+    this.#state = 'starting';
+    while (!signal.aborted && !(await this.#primary())) await pause(LOOK_FOR_PRIMARY_MS, signal);
+  }
+
+  async #primary(): Promise<DatabaseInstance | undefined> {
+    return primaryOf(await this.#options.keepers.instances(this.#database));
+  }
+
+  /** Another build may have other extensions, so an instance changes it only with an upgrade. */
+  async #build(version: number, tools: boolean): Promise<PostgresBuild> {
+    const { home, programs } = this.#options.surroundings;
+    const kept = JSON.parse(await readFile(home.at(BUILD_FILE), 'utf8').catch(() => '{}')) as { build?: number; bin?: string };
+    const { build } = this.#atStart;
+    const found = await programs.postgres({ version, tools }, kept.build === build ? kept.bin : undefined);
+    if (kept.build !== build || kept.bin !== found.bin) await writeOwn(home, BUILD_FILE, JSON.stringify({ build, bin: found.bin }));
+    return found;
+  }
+}

@@ -1,0 +1,40 @@
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { sendSignal } from '../../base/process.ts';
+import type { Home } from './home.ts';
+
+const PROGRAMS = /^(postgres|postmaster|pg_\w+|initdb)\n$/;
+
+/**
+ * Kills every process of Postgres that works in the directory, also frozen ones and those of an earlier keeper. On Linux it reads only /proc, and waits for no
+ * thread, so that it works while the disk hangs. A process that hangs in the kernel ends before it does anything else.
+ */
+export function killPostgres({ real, sockets }: Pick<Home, 'real' | 'sockets'>): void {
+  for (const pid of process.platform === 'linux' ? workingIn([real, sockets]) : fromPidFiles(real)) sendSignal(pid, 'SIGKILL');
+}
+
+function workingIn(directories: readonly string[]): number[] {
+  const isThere = (pid: string): boolean => {
+    try {
+      if (!PROGRAMS.test(readFileSync(`/proc/${pid}/comm`, 'utf8'))) return false;
+      const cwd = `${readlinkSync(`/proc/${pid}/cwd`)}/`;
+      return directories.some((directory) => cwd.startsWith(`${directory}/`));
+    } catch {
+      return false; // it has ended, or belongs to another user
+    }
+  };
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name) && isThere(name))
+    .map(Number);
+}
+
+/** The other processes of a Postgres end with the first one. An old file may name any process, so only those of this keeper count. */
+function fromPidFiles(directory: string): number[] {
+  return readdirSync(directory).flatMap((name) => {
+    try {
+      const [pid, , startedSeconds] = readFileSync(`${directory}/${name}/postmaster.pid`, 'utf8').split('\n').map(Number);
+      return startedSeconds! >= performance.timeOrigin / 1_000 - 1 ? [Math.abs(pid!)] : [];
+    } catch {
+      return [];
+    }
+  });
+}

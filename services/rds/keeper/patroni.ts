@@ -1,0 +1,116 @@
+/** Patroni runs Postgres, chooses the synchronous standby and fails over. The keeper starts it and talks to its HTTP interface. */
+import { request } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { isDeepStrictEqual } from 'node:util';
+import { hasCode } from '../../base/errors.ts';
+import { ensureNode } from '../../nuwa/client.ts';
+import { ADMIN, type Database, PATRONI_PATH, RdsError } from '../contract.ts';
+import { type PatroniPlace, patroniFile, scopeOf, sharedSettings } from '../core/patroni-settings.ts';
+import { REPLICATOR } from '../core/postgres-settings.ts';
+import { passwordOf } from '../passwords.ts';
+import { startChild } from './child.ts';
+import { type Engine, type EngineView, SETTINGS_FILE, type Surroundings } from './engine.ts';
+import { hasData, writeOwn } from './home.ts';
+import { RULES_FILE } from './private-postgres.ts';
+
+/**
+ * Whoever could write Patroni's nodes could run commands as Postgres's user, and everybody can reach the ZooKeeper port. Patroni makes access lists only for
+ * certificates. This makes them for the password that it logs in with.
+ */
+const LAUNCHER = `from kazoo.security import make_acl
+from patroni.__main__ import main
+from patroni.dcs import zookeeper
+
+zookeeper.make_acl = lambda scheme, credential, **rights: make_acl('auth', '', **rights)
+if __name__ == '__main__':
+    main()
+`;
+const FILE = 'patroni.yml';
+
+export async function startPatroni(surroundings: Surroundings, database: Database, bin: string): Promise<Engine> {
+  const { home, node, nuwa, programs } = surroundings;
+  const { python, packages } = await programs.patroni();
+  const place = await placeOf(surroundings, database, bin);
+  await ensureNode(nuwa, PATRONI_PATH);
+  await writeOwn(home, 'launch.py', LAUNCHER);
+  let file = JSON.stringify(patroniFile(database, place));
+  await writeOwn(home, FILE, file);
+  const child = startChild(surroundings, [python, '-sB', home.at('launch.py'), home.at(FILE)], { PYTHONPATH: packages, PYTHONUTF8: '1' });
+  const call = caller(place);
+  const order = async (method: string, path: string, body: object): Promise<void> => {
+    const { status, answer } = await call(method, path, body);
+    if (status !== 200) throw new RdsError('NotPossible', `Patroni says: ${answer}`);
+  };
+  return {
+    ended: child.ended.then(() => child.failure('Patroni has ended')),
+    async look(): Promise<EngineView> {
+      // Its interface answers from threads of their own, also when its main loop hangs.
+      if ((await call('GET', '/liveness')).status !== 200) throw new Error('Patroni hangs');
+      const { status, answer } = await call('GET', '/primary');
+      const { state, pending_restart } = JSON.parse(answer) as { state: string; pending_restart?: boolean };
+      const problem = state.includes('failed') ? { problem: child.failure(`Postgres: ${state}`).reason } : {};
+      return { isLeader: status === 200, isCopying: state === 'creating replica', needsRestart: pending_restart === true, ...problem };
+    },
+    async apply(now, isPrimary) {
+      const next = JSON.stringify(patroniFile(now, place));
+      if (next !== file) {
+        await writeOwn(home, FILE, next);
+        await call('POST', '/reload', {});
+        file = next;
+      }
+      if (!isPrimary) return;
+      const { status, answer } = await call('GET', '/config');
+      if (status !== 200 || !isDeepStrictEqual(JSON.parse(answer), sharedSettings(now))) await order('PUT', '/config', sharedSettings(now));
+    },
+    restart: () => order('POST', '/restart', {}),
+    switchover: (to) => order('POST', '/switchover', { leader: node, candidate: to }),
+    copyAgain: () => order('POST', '/reinitialize', { force: true }),
+    async stop() {
+      child.signal('SIGTERM');
+      await child.ended;
+    },
+    kill: () => child.signal('SIGKILL'),
+    async resign() {
+      const path = `${PATRONI_PATH}/${scopeOf(database)}/leader`;
+      try {
+        const { value, createRevision } = await nuwa.get(path);
+        if (Buffer.from(value).toString() === node)
+          await nuwa.transact([
+            { kind: 'check', path, createRevision },
+            { kind: 'delete', path },
+          ]);
+      } catch (error) {
+        if (!hasCode(error, 'NoNode', 'Conflict')) throw error;
+      }
+    },
+  };
+}
+
+async function placeOf({ home, node, host, ports, key, zookeeper }: Surroundings, database: Database, bin: string): Promise<PatroniPlace> {
+  const at = (port: number) => ({ listen: `${host.listen}:${port}`, connect_address: `${host.reachable}:${port}` });
+  const password = (user: string): string => passwordOf(key, database, user);
+  return {
+    node,
+    postgres: at(ports.postgres),
+    api: at(ports.patroni),
+    zookeeper: await zookeeper(),
+    bin,
+    dataDir: home.at(database.version),
+    // Relative, because the path of the home changes, and Patroni may start Postgres with the file that it wrote last time.
+    files: { settings: `../${SETTINGS_FILE}`, rules: home.at(RULES_FILE), sockets: home.sockets, passwords: home.at('pgpass') },
+    passwords: { admin: password(ADMIN), replicator: password(REPLICATOR), patroni: password('feitian_patroni') },
+    hasData: await hasData(home, database.version),
+  };
+}
+
+function caller({ api, passwords }: PatroniPlace) {
+  return (method: string, path: string, body?: object): Promise<{ status: number; answer: string }> =>
+    new Promise((resolve, reject) => {
+      const options = { method, agent: false, auth: `patroni:${passwords.patroni}` };
+      request(`http://${api.connect_address}${path}`, options, (response) => {
+        text(response).then((answer) => resolve({ status: response.statusCode!, answer }), reject);
+      })
+        .on('error', reject)
+        .end(body && JSON.stringify(body));
+    });
+}

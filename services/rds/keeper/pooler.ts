@@ -1,0 +1,44 @@
+import { ADMIN, type Database } from '../contract.ts';
+import { settingsOf } from '../core/postgres-settings.ts';
+import { passwordOf } from '../passwords.ts';
+import { type Child, startChild } from './child.ts';
+import type { Surroundings } from './engine.ts';
+import { writeOwn } from './home.ts';
+
+const CLIENTS_MAX = 5_000;
+/** Stay free for the keeper, Patroni and backups. */
+const RESERVED_CONNECTIONS = 10;
+
+/** PgBouncer in front of Postgres. A client has a connection of the server only during a transaction. */
+export async function startPooler(surroundings: Surroundings, database: Database): Promise<Child> {
+  const { home, host, ports, key, programs } = surroundings;
+  const connections = Math.max(2, Number(settingsOf(database).max_connections) - RESERVED_CONNECTIONS);
+  const settings = {
+    listen_addr: host.listen,
+    listen_port: ports.pool,
+    unix_socket_dir: '',
+    pool_mode: 'transaction',
+    max_prepared_statements: 200,
+    max_client_conn: CLIENTS_MAX,
+    max_db_connections: connections,
+    default_pool_size: Math.ceil(connections / 2),
+    // It looks up the other users in Postgres, so it knows of each change.
+    auth_type: 'scram-sha-256',
+    auth_file: home.at('pool-users'),
+    auth_user: ADMIN,
+    auth_dbname: 'postgres',
+    ignore_startup_parameters: 'extra_float_digits',
+    server_login_retry: 1,
+    log_connections: 0,
+    log_disconnections: 0,
+    log_stats: 0,
+  };
+  const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
+  await writeOwn(home, 'pool-users', `"${ADMIN}" "${passwordOf(key, database, ADMIN)}"\n`);
+  await writeOwn(
+    home,
+    'pool.ini',
+    ['[databases]', `* = host=${home.sockets} port=${ports.postgres}`, '[pgbouncer]', ...lines, ''].join('\n'),
+  );
+  return startChild(surroundings, [await programs.pgbouncer(), home.at('pool.ini')]);
+}

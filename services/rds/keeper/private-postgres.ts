@@ -1,0 +1,72 @@
+/** A Postgres that only the keeper can reach, for files that are being made or checked. */
+import { readFile } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Settings, settingsText } from '../core/postgres-settings.ts';
+import { type Child, type Starter, startChild } from './child.ts';
+import type { Socket } from './connect.ts';
+import { writeOwn } from './home.ts';
+
+export const RULES_FILE = 'hba.conf';
+
+export interface Files extends Starter {
+  bin: string;
+  /** The name of the data directory. */
+  directory: string;
+  signal: AbortSignal;
+}
+
+/** Only names the socket. No instance has such a low port. */
+const PORTS = { trial: 5_431, other: 5_432 };
+export const privateSocket = ({ home, directory }: Pick<Files, 'home' | 'directory'>): Socket => ({
+  sockets: home.sockets,
+  port: directory === 'trial' ? PORTS.trial : PORTS.other,
+});
+
+/** Without a command, a Postgres that archives keeps its log for the next one. */
+export async function writePrivateSettings(files: Files, settings: Settings): Promise<void> {
+  const { home, directory } = files;
+  const { sockets, port } = privateSocket(files);
+  const own = {
+    listen_addresses: '',
+    port: String(port),
+    unix_socket_directories: sockets,
+    hba_file: home.at(RULES_FILE),
+    autovacuum: 'off',
+  };
+  await writeOwn(home, `${directory}/postgresql.conf`, settingsText({ archive_mode: 'off', ...settings, ...own }));
+}
+
+/** Starts it, waits without a limit until it has recovered, runs `use`, and stops it. Errors: PostgresFailed, the signal's reason. */
+export async function withPrivatePostgres<T>(files: Files, settings: Settings, use: (socket: Socket) => Promise<T>): Promise<T> {
+  const { home, bin, directory, signal } = files;
+  await writePrivateSettings(files, settings);
+  signal.throwIfAborted();
+  const write = (line: string): void => files.output.write(`${directory}: ${line}`);
+  const child = startChild({ home, output: { write } }, [`${bin}/postgres`, '-D', home.at(directory)]);
+  let hasEnded = false;
+  void child.ended.then(() => (hasEnded = true));
+  const quit = (): void => child.signal('SIGQUIT');
+  signal.addEventListener('abort', quit);
+  try {
+    const socket = privateSocket(files);
+    while (!(await isReady(files, child))) {
+      signal.throwIfAborted();
+      if (hasEnded) throw child.failure('Postgres has ended');
+      await delay(50);
+    }
+    const result = await use(socket);
+    child.signal('SIGINT');
+    if ((await child.ended) !== 0) throw child.failure('Postgres did not stop cleanly');
+    return result;
+  } finally {
+    signal.removeEventListener('abort', quit);
+    quit();
+    await child.ended;
+  }
+}
+
+/** Postgres says so in the eighth line of a file, which may still be that of the one before. */
+async function isReady({ home, directory }: Files, { pid }: Child): Promise<boolean> {
+  const lines = (await readFile(home.at(`${directory}/postmaster.pid`), 'utf8').catch(() => '')).split('\n');
+  return Number(lines[0]) === pid && lines[7]?.trim() === 'ready';
+}

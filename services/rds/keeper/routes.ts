@@ -1,0 +1,41 @@
+/** Tells the routers where clients go. The keeper does this itself, so that it works while the node's agent is away. */
+import { ServiceEntry } from '../../dayu/client.ts';
+import { serviceName } from '../../dayu/contract.ts';
+import type { ServiceInfo } from '../../nuwa/contract.ts';
+import { applicationOf } from '../contract.ts';
+import { ROUTES } from '../core/service.ts';
+import type { Surroundings } from './engine.ts';
+
+type Role = (typeof ROUTES)[keyof typeof ROUTES];
+
+export class InstanceRoutes {
+  readonly #routes: { role: Role; entry: ServiceEntry; info: ServiceInfo }[];
+  #wanted: readonly Role[] = [];
+
+  /** `port`: where clients connect on this node. */
+  constructor({ nuwa, node, host, log }: Surroundings, name: string, port: number, closing: AbortSignal) {
+    const application = applicationOf(name);
+    this.#routes = Object.values(ROUTES).map((role) => ({
+      role,
+      entry: new ServiceEntry({ nuwa, service: serviceName(application, role), name: node, onChange: () => {}, closing, log }),
+      info: {
+        address: `tcp://${host.reachable}:${port}`,
+        node,
+        pid: process.pid,
+        // With this, the routers cut the connections to the primary before.
+        attributes: { application, role, ...(role === ROUTES.port ? { primary: true } : {}) },
+      },
+    }));
+  }
+
+  /** Whether Nuwa has what was set last. */
+  get isIn(): boolean {
+    return this.#routes.every(({ role, entry }) => !this.#wanted.includes(role) || entry.isIn);
+  }
+
+  /** Does not wait for Nuwa. */
+  set(roles: readonly Role[]): void {
+    this.#wanted = roles;
+    for (const { role, entry, info } of this.#routes) void (roles.includes(role) ? entry.enter(info) : entry.leave());
+  }
+}

@@ -1,0 +1,273 @@
+/**
+ * An instance from the start of Postgres to its end. Once a second it looks at Postgres, and makes settings, users, routes and backups match the record and
+ * the role. If Postgres, Patroni or the disk hangs, it kills them, so that a standby can take over.
+ */
+import { once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import { archiveCommand } from '../../archive/client.ts';
+import { systemClock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { type Loop, type LoopOptions, startLoop } from '../../base/loop.ts';
+import { ADMIN, type Database } from '../contract.ts';
+import { LAG_BYTES_MAX } from '../core/goals.ts';
+import { isIsolated, noteReplies, type Replies } from '../core/isolation.ts';
+import { accessRules, REPLICATOR, refusesWrites, settingsOf, settingsText } from '../core/postgres-settings.ts';
+import { ROUTES, SILENT_MS_MAX, STOP_MS_MAX } from '../core/service.ts';
+import type { DatabaseInstance } from '../keeper-contract.ts';
+import type { PostgresBuild } from '../programs-contract.ts';
+import { type BackupsOptions, InstanceBackups, REQUESTS } from './backups.ts';
+import type { Child } from './child.ts';
+import { type Socket, withSql } from './connect.ts';
+import { DiskUse, probeDisk } from './disk.ts';
+import { type Engine, type EngineView, SETTINGS_FILE } from './engine.ts';
+import { keepVersions, writeOwn } from './home.ts';
+import { killPostgres } from './kill-postgres.ts';
+import { type Look, lookAt } from './look.ts';
+import { startPatroni } from './patroni.ts';
+import { startPlain } from './plain.ts';
+import { startPooler } from './pooler.ts';
+import { RULES_FILE } from './private-postgres.ts';
+import type { InstanceRoutes } from './routes.ts';
+import { applyUsers } from './users.ts';
+import { Watchdog } from './watchdog.ts';
+
+/** Clients wait while there is no primary, so the looks are closer then. */
+const LOOK_EVERY_MS = { running: 1_000, waiting: 250 };
+/** A standby that has lost its primary answers reads for as long as a failover may take. Afterwards its data would be silently old. */
+const READS_WITHOUT_PRIMARY_MS = 30_000;
+
+const CHECKPOINT_EVERY_MS = 10_000;
+
+/** The keeper has killed the instance, so that another one can take over. */
+export class GaveUp extends Error {
+  constructor(why: string) {
+    super(`the instance was killed, because ${why}`);
+  }
+}
+
+export interface RunningOptions extends Pick<BackupsOptions, 'surroundings' | 'database' | 'store' | 'primary'> {
+  build: PostgresBuild;
+  routes: InstanceRoutes;
+  /** As the record was when the keeper started. */
+  pool: boolean;
+  /** How many keepers Nuwa knows. */
+  keepersAlive(): Promise<number>;
+  /** Called with the reason when Postgres can't start, and without one when it runs. */
+  onProblem(problem: string | undefined): void;
+}
+
+export class RunningInstance {
+  readonly socket: Socket;
+  readonly backups: InstanceBackups;
+  engine: Engine | undefined;
+  /** Undefined while Postgres accepts no connections. */
+  look: Look | undefined;
+  readonly #options: RunningOptions;
+  readonly #watchdog = new Watchdog<'Postgres' | 'Patroni' | 'the disk'>();
+  readonly #disk = new DiskUse();
+  readonly #isolated = new AbortController();
+  #replies: Replies | undefined;
+  #view: EngineView = { isLeader: false };
+  /** The settings and access rules in their files, and those that Postgres was told to read. */
+  #written = '';
+  #loaded = '';
+  #checkpointAtMs = Number.NEGATIVE_INFINITY;
+  #applied = { revision: 0, isPrimary: false };
+  #streamedAtMs = Number.NEGATIVE_INFINITY;
+  #lookedAtMs = 0;
+  #problem: string | undefined;
+  #copying: Promise<void> | undefined;
+
+  constructor(options: RunningOptions) {
+    this.#options = options;
+    const { home, ports } = options.surroundings;
+    this.socket = { sockets: home.sockets, port: ports.postgres };
+    this.backups = new InstanceBackups({ ...options, socket: this.socket, bin: options.build.bin });
+  }
+
+  get bin(): string {
+    return this.#options.build.bin;
+  }
+
+  get status(): Omit<DatabaseInstance, 'node'> {
+    const { look, backups } = this;
+    const known = { revision: this.#applied.revision, version: this.#options.build.version, disk: this.#disk.now, problem: this.#problem };
+    if (!look || (!look.isStandby && !this.#isPrimary)) return { ...known, state: this.#view.isCopying ? 'copying' : 'starting' };
+    const { standbys, connections, lostSlots } = look;
+    const running = { ...known, connections, needsRestart: look.needsRestart || this.#view.needsRestart };
+    if (look.isStandby) return { ...running, state: 'standby' };
+    const isRouted = this.#applied.isPrimary && this.#options.routes.isIn;
+    return { ...running, state: 'primary', isRouted, standbys, lostSlots, backups: backups.status, archived: backups.archived };
+  }
+
+  get #isPrimary(): boolean {
+    return this.look?.isStandby === false && this.#view.isLeader;
+  }
+
+  /** For a standby that needs log which the primary no longer has. */
+  copyAgain(): void {
+    const { log } = this.#options.surroundings;
+    this.#copying ??= (async () => {
+      // The files of the synchronous standby may be the only ones with the last commits, until another primary has them.
+      if (!(await this.#options.primary())) return;
+      log.warn({}, 'standby.too_far_behind');
+      await this.engine?.copyAgain();
+    })()
+      .catch((error) => log.warn({ error }, 'standby.not_copied_again'))
+      .finally(() => (this.#copying = undefined));
+  }
+
+  /** Runs until the signal aborts. Fails if something ends or hangs. Nothing of it runs afterwards. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { surroundings, database, build, routes, pool } = this.#options;
+    const over = new AbortController();
+    let pooler: Child | undefined;
+    try {
+      await this.#disk.measure(surroundings.home, database().version, database().diskBytes);
+      await this.#writeSettings(database());
+      const engine = (this.engine = await (database().isReplicated ? startPatroni : startPlain)(surroundings, database(), build.bin));
+      pooler = pool ? await startPooler(surroundings, database()) : undefined;
+      this.#startLoops(engine, over.signal);
+      const silent = this.#watchdog.untilSilent(AbortSignal.any([signal, over.signal]));
+      const failure = await Promise.race([
+        engine.ended,
+        once(this.#isolated.signal, 'abort').then(() => new GaveUp('it could not reach its standbys')),
+        ...(pooler ? [pooler.ended.then(() => pooler!.failure('PgBouncer has ended'))] : []),
+        silent.then((part) => part && new GaveUp(`${part} did not answer for ${SILENT_MS_MAX / 1_000} s`)),
+      ]);
+      if (failure) throw failure;
+      over.abort();
+      routes.set([]);
+      this.backups.leave();
+      await Promise.race([engine.stop(), delay(STOP_MS_MAX, undefined, { ref: false })]);
+    } finally {
+      over.abort();
+      this.look = undefined;
+      await this.#killAll(pooler);
+    }
+  }
+
+  /** Waits for no disk until a standby can take over. */
+  async #killAll(pooler: Child | undefined): Promise<void> {
+    const { surroundings, routes } = this.#options;
+    this.engine?.kill();
+    pooler?.signal('SIGKILL');
+    killPostgres(surroundings.home);
+    routes.set([]);
+    // If Nuwa is away, the lock expires by itself.
+    await this.engine?.resign().catch((error) => surroundings.log.warn({ error }, 'lock.not_released'));
+    await this.backups.stop();
+  }
+
+  #startLoops(engine: Engine, signal: AbortSignal): void {
+    const { surroundings, database } = this.#options;
+    const { home, log } = surroundings;
+    const every = (name: string, intervalMs: number, round: LoopOptions['round']): Loop =>
+      startLoop({ name, intervalMs, firstMs: 0, signal, clock: systemClock, log, round });
+    const nextMs = (): number => LOOK_EVERY_MS[this.#isPrimary || this.look?.isStreaming ? 'running' : 'waiting'];
+    const applying = every('apply', LOOK_EVERY_MS.running, (): Promise<void> => this.#apply(engine, signal));
+    every('look', LOOK_EVERY_MS.running, async (): Promise<number> => {
+      const [look, view] = await Promise.all([
+        // A refusal is a sign of life too.
+        lookAt(this.socket)
+          .catch(() => undefined)
+          .finally(() => this.#watchdog.heard('Postgres')),
+        engine.look().catch(() => undefined),
+      ]);
+      if (signal.aborted) return nextMs();
+      if (view) this.#watchdog.heard('Patroni');
+      [this.look, this.#view] = [look, view ?? this.#view];
+      if (look || view?.isCopying) this.#options.onProblem(undefined);
+      else if (view?.problem) this.#options.onProblem(view.problem);
+      this.#replies = look && noteReplies(this.#replies, look.replies, performance.now());
+      this.#lookedAtMs = performance.now();
+      this.#route();
+      applying.wake();
+      return nextMs();
+    });
+    every('disk', LOOK_EVERY_MS.running, () => this.#disk.measure(home, database().version, database().diskBytes));
+    // Without standbys, nobody could do better.
+    if (!database().isReplicated) return;
+    every('isolation', LOOK_EVERY_MS.running, () => this.#lookWhetherIsolated());
+    this.#watchdog.heard('the disk');
+    every('probe', 2 * LOOK_EVERY_MS.running, async (): Promise<void> => {
+      await probeDisk(home);
+      this.#watchdog.heard('the disk');
+    });
+  }
+
+  async #lookWhetherIsolated(): Promise<void> {
+    const { instances } = this.#options.database();
+    if (!this.#isPrimary || !isIsolated(this.#replies!, this.look!.standbys, instances, this.#lookedAtMs)) return;
+    // Standbys that are dead can't take over.
+    if ((await this.#options.keepersAlive()) >= instances) this.#isolated.abort();
+  }
+
+  #route(): void {
+    const { look } = this;
+    if (look?.isStreaming) this.#streamedAtMs = performance.now();
+    const isFresh = performance.now() - this.#streamedAtMs < READS_WITHOUT_PRIMARY_MS;
+    const hasReaders = look?.standbys.some(({ lagBytes }) => lagBytes <= LAG_BYTES_MAX);
+    if (this.#isPrimary) this.#options.routes.set(hasReaders ? [ROUTES.port] : [ROUTES.port, ROUTES.readPort]);
+    else this.#options.routes.set(look?.isStandby && isFresh && look.lagBytes <= LAG_BYTES_MAX ? [ROUTES.readPort] : []);
+  }
+
+  async #apply(engine: Engine, signal: AbortSignal): Promise<void> {
+    const { surroundings } = this.#options;
+    const [database, look, isPrimary] = [this.#options.database(), this.look, this.#isPrimary];
+    await this.#writeSettings(database);
+    if (!look || signal.aborted) return;
+    this.backups.follow(!isPrimary);
+    await this.#enforce(database, look);
+    if (database.revision === this.#applied.revision && isPrimary === this.#applied.isPrimary) return;
+    try {
+      if (isPrimary) await applyUsers(this.socket, database, surroundings.key);
+      await engine.apply(database, isPrimary);
+      await keepVersions(surroundings.home, [database.version, database.oldVersion, database.upgrade?.to]);
+      this.#problem = undefined;
+    } catch (error) {
+      this.#problem = `the last change can't be applied: ${messageOf(error)}`;
+      throw error;
+    }
+    this.#applied = { revision: database.revision, isPrimary };
+  }
+
+  async #writeSettings(database: Database): Promise<void> {
+    const { home } = this.#options.surroundings;
+    const level = this.#disk.now?.level ?? 'ok';
+    const own = { archive_command: archiveCommand(REQUESTS), default_transaction_read_only: refusesWrites(level) ? 'on' : 'off' };
+    const [settings, rules] = [settingsText({ ...settingsOf(database), ...own }), accessRules(this.#isClosed(database))];
+    if (settings + rules === this.#written) return;
+    await writeOwn(home, SETTINGS_FILE, settings);
+    await writeOwn(home, RULES_FILE, rules);
+    this.#written = settings + rules;
+  }
+
+  #isClosed({ state }: Database): boolean {
+    return state !== 'open' || this.#disk.now?.level === 'closed';
+  }
+
+  async #enforce(database: Database, look: Look): Promise<void> {
+    const isFull = !look.isStandby && refusesWrites(this.#disk.now?.level ?? 'ok');
+    const isClosed = this.#isClosed(database);
+    const hasOldSlots = look.isStandby && look.logicalSlots > 0;
+    if (this.#loaded === this.#written && !isFull && !isClosed && !hasOldSlots) return;
+    await withSql(this.socket, async (sql) => {
+      const isNew = this.#loaded !== this.#written;
+      if (isNew) await sql`select pg_reload_conf()`;
+      this.#loaded = this.#written;
+      // Transactions that have begun to write would go on. Later ones write only if they ask for it, for example to drop a table.
+      if (isClosed || (isFull && isNew))
+        await sql`select pg_terminate_backend(pid) from pg_stat_activity
+          where backend_type = 'client backend' and usename not in (${ADMIN}, ${REPLICATOR}) and (${isClosed} or backend_xid is not null)`;
+      // Slots of the time as the primary. If it became the primary again, their clients would silently get changes twice, or miss some.
+      if (hasOldSlots)
+        await sql`select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_type = 'logical' and not active`;
+      // Frees the log that is no longer needed.
+      if (isFull && performance.now() - this.#checkpointAtMs > CHECKPOINT_EVERY_MS) {
+        this.#checkpointAtMs = performance.now();
+        await sql`checkpoint`;
+      }
+    });
+  }
+}

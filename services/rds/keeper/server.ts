@@ -1,0 +1,99 @@
+/** The process of a keeper. Dayu starts it, and gives it its volume and its ports. */
+import { readFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { messageOf } from '../../base/errors.ts';
+import { listenAt } from '../../base/listen-at.ts';
+import type { Logger } from '../../base/log.ts';
+import { reachableHost } from '../../base/reachable-host.ts';
+import type { RoleConfig, RunningRole } from '../../base/role.ts';
+import { runRole } from '../../roles/client.ts';
+import { RdsError } from '../contract.ts';
+import type { LogEvent } from '../core/log-reader.ts';
+import { KEEPER_SERVICE, keeperName } from '../keeper-contract.ts';
+import { Keepers } from '../keepers.ts';
+import { readKey } from '../passwords.ts';
+import type { DatabasePrograms } from '../programs-contract.ts';
+import { parseRecord, Records, recordPath } from '../records.ts';
+import { zookeeperAddresses } from '../zookeeper.ts';
+import type { Surroundings } from './engine.ts';
+import { keeperCalls } from './handlers.ts';
+import { openHome, writeOwn } from './home.ts';
+import { Keeper } from './keeper.ts';
+import { reportMetrics } from './report-metrics.ts';
+
+export interface KeeperStart {
+  name: string;
+  id: string;
+  /** The variables of Dayu. */
+  env: NodeJS.ProcessEnv;
+  programs: DatabasePrograms;
+  /** Writes a line of Postgres or Patroni. It must not wait for the disk. */
+  write(line: string): void;
+  log: Logger;
+}
+
+const ZOOKEEPER_FILE = 'zookeeper.json';
+
+export async function startKeeper(config: RoleConfig, { name, id, env, programs, write, log }: KeeperStart): Promise<RunningRole> {
+  const node = config.node!.id;
+  return await runRole(
+    config,
+    { service: KEEPER_SERVICE, instance: keeperName(id, node), log },
+    async ({ nuwa, kuafu, openPangu, closing }) => {
+      const database = await new Records(nuwa).get(name);
+      if (database.id !== id) throw new RdsError('UnknownDatabase', `the database ${name} with the id ${id} was removed`);
+      const home = await openHome(join(env.VOLUME_DATA!, id), await programs.runAs());
+      const listen = new URL(config.listen).hostname;
+      let onEvent = (_event: LogEvent): void => {};
+      const surroundings: Surroundings = {
+        ...{ home, node, programs, nuwa, log },
+        output: { write, onEvent: (event) => onEvent(event) },
+        host: { listen, reachable: reachableHost(listen) },
+        ports: { postgres: Number(env.PORT_POSTGRES), patroni: Number(env.PORT_PATRONI), pool: Number(env.PORT_POOL) },
+        key: await readKey(nuwa, id),
+        async zookeeper() {
+          const found = await zookeeperAddresses(
+            kuafu,
+            config.nuwa,
+            JSON.parse(await readFile(home.at(ZOOKEEPER_FILE), 'utf8').catch(() => '{}')),
+          );
+          await writeOwn(home, ZOOKEEPER_FILE, JSON.stringify(found));
+          return Object.values(found);
+        },
+      };
+      const keeper = new Keeper({ surroundings, pangu: await openPangu(), keepers: new Keepers({ nuwa, kuafu }) }, database);
+      closing(() => keeper.stop());
+      // Postgres gets this signal too, and must not be started again while the rest of this process stops.
+      process.once('SIGTERM', () => void keeper.stop());
+      const count = reportMetrics(keeper);
+      onEvent = (event) => {
+        count(event);
+        if (event === 'logIsGone') keeper.running?.copyAgain();
+      };
+
+      const following = new AbortController();
+      closing(() => following.abort());
+      const follow = async (): Promise<void> => {
+        for await (const news of nuwa.follow(recordPath(name), { signal: following.signal })) {
+          const value = news.kind === 'snapshot' ? news.nodes[0]?.value : news.event.value;
+          const now = value && parseRecord(value);
+          keeper.follow(now?.id === id ? now : undefined);
+        }
+      };
+      const unfollowed = new Promise<string>((resolve) =>
+        follow().catch((error) => resolve(`the record can't be read: ${messageOf(error)}`)),
+      );
+
+      return {
+        implementations: [keeperCalls(keeper, surroundings)],
+        async begin() {
+          // Dayu's agent asks here, and kills a keeper that hangs.
+          const health = createServer((_request, response) => response.end());
+          await listenAt(health, `127.0.0.1:${env.PORT_KEEPER}`);
+          return { over: Promise.race([unfollowed, home.lost.then(() => 'the guard of Postgres was killed')]) };
+        },
+      };
+    },
+  );
+}

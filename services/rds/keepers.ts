@@ -1,0 +1,39 @@
+import { childrenOf } from '../dayu/client.ts';
+import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
+import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contract.ts';
+import type { Database } from './contract.ts';
+import { type DatabaseInstance, KEEPER_SERVICE, keeperName, keeperService } from './keeper-contract.ts';
+
+/** A keeper answers from memory. */
+const STATUS_MS_MAX = 3_000;
+
+export type KeeperClient = ServiceClient<typeof keeperService>;
+
+/** Finds and asks the keepers of databases. */
+export class Keepers {
+  readonly #nuwa: NuwaClient;
+  readonly #kuafu: KuafuClient;
+
+  constructor({ nuwa, kuafu }: { nuwa: NuwaClient; kuafu: KuafuClient }) {
+    this.#nuwa = nuwa;
+    this.#kuafu = kuafu;
+  }
+
+  /** Those that are registered, by node. */
+  async of({ id }: Pick<Database, 'id'>): Promise<Map<string, KeeperClient>> {
+    const directory = `${SERVICES_PATH}/${KEEPER_SERVICE}`;
+    const own = (await childrenOf(this.#nuwa, directory)).filter(({ path }) => path.startsWith(`${directory}/${keeperName(id, '')}`));
+    const infos = own.map(({ value }) => parseServiceInfo(value));
+    return new Map(infos.map(({ node, address }) => [node!, this.#kuafu.service(keeperService, address)]));
+  }
+
+  /** Of those that answer. Errors: PermissionDenied. */
+  async instances(database: Pick<Database, 'id' | 'name'>): Promise<DatabaseInstance[]> {
+    const ask = (keeper: KeeperClient): Promise<DatabaseInstance | undefined> =>
+      keeper.status({ database: database.name }, { timeoutMs: STATUS_MS_MAX }).catch((error) => {
+        if (error?.code === 'PermissionDenied') throw error;
+        return undefined;
+      });
+    return (await Promise.all([...(await this.of(database)).values()].map(ask))).filter((each) => each !== undefined);
+  }
+}

@@ -1,0 +1,140 @@
+/** Changes a database. Everything that can be checked is checked before anything changes. */
+import { changedSettings, needsNewKeepers, needsOf, type Settable, settableOf, stayingNodes } from '../../services/rds/core/change.ts';
+import { changeSchema, type DatabaseResult, switchoverSchema } from '../../services/rds/work-contract.ts';
+import { primaryIn, reopen, restartAll, switchTo } from './roles.ts';
+import { type DatabaseRun, type Facts, failure, long, orUndo, quick, withDatabase } from './run.ts';
+
+export function rdsChange(document: unknown): Promise<DatabaseResult> {
+  return withDatabase(changeSchema, document, async (run, change) => {
+    const facts = await reopen(run);
+    const { database } = run;
+    const [before, after] = [settableOf(database), settableOf(database, change)];
+    const instances = change.instances ?? database.instances;
+    const staying = stayingNodes(database, change, facts);
+    const leaving = database.nodes.filter((node) => !staying.includes(node));
+    const movesNodes = change.instances !== undefined || change.leave !== undefined;
+
+    const wanted = {
+      staying,
+      leaving,
+      instances,
+      cpu: after.cpu,
+      memoryMiB: after.memoryMiB,
+      before: { cpu: before.cpu, memoryMiB: before.memoryMiB },
+    };
+    const newKeepers = needsNewKeepers(before, after);
+    const added =
+      movesNodes || newKeepers ? await quick.chooseDatabaseNodes.executeWithOptions({ summary: 'look for room' }, [wanted]) : [];
+    const isReplicated = database.isReplicated || added.length > 0;
+    if (added.length > 0 || (after.pool && !before.pool))
+      await run.prepare([...run.upOf(facts), ...added], needsOf({ ...database, ...after, isReplicated }));
+    const changed = changedSettings(before, after);
+    // Without a primary, a change of the settings may be what lets it start.
+    const needsRestart =
+      changed.length > 0 &&
+      (facts.primary === undefined ||
+        (await long.checkDatabaseParameters.executeWithOptions(run.step('check the parameters'), [
+          { database: { ...database, ...after }, changed },
+        ])));
+
+    if (movesNodes) await moveInstances(run, facts, { staying, added, instances });
+    await apply(run, { before, after, restarts: needsRestart || newKeepers || change.restart === true });
+    if (!change.backUp) return `${run.name} is ${change.restart ? 'restarted' : 'changed'}`;
+    const problem = await run.backUp({ isNew: true });
+    if (problem !== null) throw failure('BackupFailed', `the backup was made, but its trial restore failed: ${problem}`);
+    if (run.database.oldVersion !== undefined) await run.change({ oldVersion: null });
+    return `${run.name} has a new backup, which was restored as a trial`;
+  });
+}
+
+/** New instances come first. Files are deleted only when a primary runs without them. */
+async function moveInstances(
+  run: DatabaseRun,
+  facts: Facts,
+  next: { staying: string[]; added: string[]; instances: number },
+): Promise<void> {
+  const { staying, added, instances } = next;
+  const primary = primaryIn(run, facts);
+  const before = run.database;
+  const nodes = [...staying, ...added];
+  const following = nodes.filter((node) => facts.answering.includes(node) || added.includes(node));
+  if (added.length > 0 && !before.isReplicated) await handToPatroni(run);
+  const move = async (): Promise<void> => {
+    if (added.length > 0) {
+      await run.change({ nodes: [...before.nodes, ...added] });
+      await run.deploy(added);
+      await run.until('copy the database to the new instances', { kind: 'ready', nodes: [...new Set([primary, ...following])] });
+    }
+    const now = primaryIn(run, await run.look());
+    if (!nodes.includes(now)) await switchTo(run, following[0]!, [now, ...following]);
+    await run.change({ nodes, instances });
+    await run.untilReady(following);
+  };
+  await orUndo(move, async () => {
+    // A new instance may have commits that no other one has. Then it stays.
+    const { primary: now, synchronous } = await run.look();
+    const needed = added.filter((node) => now === undefined || node === now || node === synchronous);
+    await run.change({ nodes: [...before.nodes, ...needed], instances: before.instances });
+    await run.release(
+      added.filter((node) => !needed.includes(node)),
+      facts,
+    );
+  });
+  const after = await run.look();
+  await run.release(
+    [...new Set([...before.nodes, ...after.placed])].filter((node) => !nodes.includes(node)),
+    after,
+  );
+}
+
+/** As long as the instance is alone, it can go back to running without. */
+async function handToPatroni(run: DatabaseRun): Promise<void> {
+  const { nodes } = run.database;
+  await run.change({ isReplicated: true });
+  await orUndo(
+    () => run.until('start Postgres anew under Patroni', { kind: 'ready', nodes }),
+    async () => {
+      await run.change({ isReplicated: false });
+      await run.untilReady(nodes);
+    },
+  );
+}
+
+/** If Postgres does not start with the new settings, it gets the old ones back. */
+async function apply(
+  run: DatabaseRun,
+  { before, after, restarts }: { before: Settable; after: Settable; restarts: boolean },
+): Promise<void> {
+  const isNew = JSON.stringify(before) !== JSON.stringify(after);
+  const set = async (): Promise<void> => {
+    if (isNew) await run.change(after);
+    if (isNew && (!restarts || (await run.look()).primary !== undefined)) await run.until('apply the change', { kind: 'ready', nodes: [] });
+    if (restarts) await restartAll(run);
+  };
+  await orUndo(set, async () => {
+    if (!isNew) return;
+    run.step('return to the settings from before');
+    await run.change(before);
+    if (restarts) await restartAll(run);
+  });
+}
+
+export function rdsSwitchover(document: unknown): Promise<DatabaseResult> {
+  return withDatabase(switchoverSchema, document, async (run, { to: given }) => {
+    const facts = await reopen(run);
+    const { name, nodes } = run.database;
+    if (nodes.length === 1) throw failure('NotPossible', `${name} has no standby; to add some: feitian rds set ${name} --instances 3`);
+    const primary = primaryIn(run, facts);
+    const to = given ?? facts.synchronous;
+    if (to === primary) return `${to} is the primary of ${name} already`;
+    if (given !== undefined && !nodes.includes(given))
+      throw failure('NotPossible', `${name} has no instance on ${given}; it runs on ${nodes.join(', ')}`);
+    if (to === undefined || !facts.answering.includes(to))
+      throw failure(
+        'NotPossible',
+        `${given ?? 'no standby'} ${given ? 'does not answer' : 'can take over now'}; see: feitian rds status ${name}`,
+      );
+    await switchTo(run, to, [primary, to]);
+    return `the primary of ${name} is on ${to} now`;
+  });
+}

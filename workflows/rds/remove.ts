@@ -1,0 +1,43 @@
+/** Removes a database. Its clients are shut out first, so that the last backup has every commit. */
+import { CancellationScope, isCancellation } from '@temporalio/workflow';
+import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
+import { type DatabaseResult, removeSchema } from '../../services/rds/work-contract.ts';
+import { rootOf } from '../root-of.ts';
+import { type DatabaseRun, type Facts, failure, long, withDatabase } from './run.ts';
+
+export function rdsRemove(document: unknown): Promise<DatabaseResult> {
+  return withDatabase(removeSchema, document, async (run, { force }) => {
+    const { name, state, nodes } = run.database;
+    const facts = await run.look();
+    const wasOpen = state !== 'creating';
+    const problem = wasOpen ? await lastBackup(run, facts) : null;
+    if (problem !== null && !force) {
+      await run.change({ state: 'open' });
+      const ways = `With --force it is removed anyway, and what its earlier backups lack is lost`;
+      throw failure('BackupFailed', `${name} was not removed, because it has no last backup: ${problem}. ${ways}`);
+    }
+    await CancellationScope.nonCancellable(async () => {
+      await run.release([...new Set([...nodes, ...facts.placed])], facts);
+      await long.endDatabase.executeWithOptions({ summary: 'free its name' }, [{ database: run.database, keepsBackups: wasOpen }]);
+    });
+    if (!wasOpen) return `${name} is removed`;
+    const until = new Date(Date.now() + REMOVED_KEEP_MS).toISOString().slice(0, 10);
+    const lack = problem === null ? '' : `, without a last backup (${problem})`;
+    return `${name} is removed${lack}. Until ${until}, this brings it back: feitian rds restore ${name} --to latest`;
+  });
+}
+
+/** @returns why there is none */
+async function lastBackup(run: DatabaseRun, { primary }: Facts): Promise<string | null> {
+  if (primary === undefined) return 'it has no primary';
+  await run.change({ state: 'closed' });
+  try {
+    await run.until('shut out the clients', { kind: 'ready', nodes: [] });
+    const problem = await run.backUp({ isNew: true });
+    return problem && `the trial restore failed: ${problem}`;
+  } catch (error) {
+    if (!isCancellation(error)) return rootOf(error).message;
+    await run.change({ state: 'open' });
+    throw error;
+  }
+}

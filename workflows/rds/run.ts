@@ -1,0 +1,195 @@
+/** What all workflows of databases share: the lock, the progress, and the steps that several of them take. */
+import {
+  ActivityCancellationType,
+  ApplicationFailure,
+  CancellationScope,
+  executeChild,
+  isCancellation,
+  ParentClosePolicy,
+  proxyActivities,
+  setCurrentDetails,
+  setHandler,
+  upsertSearchAttributes,
+  uuid4,
+  workflowInfo,
+} from '@temporalio/workflow';
+import type { z } from 'zod';
+import type { Activities } from '../../activities/index.ts';
+import { codeBlock } from '../../services/base/code-block.ts';
+import { schemaProblems } from '../../services/base/problems.ts';
+import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
+import { applicationOf, type Database, RdsError } from '../../services/rds/contract.ts';
+import type { Goal } from '../../services/rds/core/goals.ts';
+import type { DatabaseProgress, DatabaseResult, Needs } from '../../services/rds/work-contract.ts';
+import { agentOf, describeOrderFailure } from '../dayu/node-orders.ts';
+import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
+import { invalidDocument } from '../invalid-document.ts';
+import { progressQuery } from '../long-work.ts';
+import { explained } from '../root-of.ts';
+
+const retry = { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } as const;
+export const quick = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry });
+/** For what takes as long as the data needs. */
+export const long = proxyActivities<Activities>({
+  startToCloseTimeout: '7 days',
+  heartbeatTimeout: '15 seconds',
+  retry: { ...retry, maximumAttempts: 50 },
+  cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
+});
+
+export type Facts = Awaited<ReturnType<Activities['lookAtDatabase']>>;
+type RecordChange = Parameters<Activities['changeDatabase']>[0]['change'];
+
+export const failure = (type: RdsError['code'], message: string): ApplicationFailure =>
+  ApplicationFailure.create({ nonRetryable: true, type, message });
+
+/** Runs `work` with the lock of the document's database. `work` returns the summary. */
+export async function withDatabase<Document extends { database: string; user: string }>(
+  schema: z.ZodType<Document>,
+  given: unknown,
+  work: (run: DatabaseRun, document: Document) => Promise<string>,
+): Promise<DatabaseResult> {
+  const parsed = schema.safeParse(given);
+  if (!parsed.success) throw invalidDocument('InvalidDatabase', schemaProblems(parsed.error));
+  const { database: name, user } = parsed.data;
+  const run = new DatabaseRun(name, user);
+  setHandler(progressQuery, () => run.progress, { description: 'The steps so far' });
+  upsertSearchAttributes([
+    { key: SEARCH_ATTRIBUTE_KEYS.user, value: user },
+    { key: SEARCH_ATTRIBUTE_KEYS.application, value: applicationOf(name) },
+  ]);
+  const lock = { name, holder: run.holder };
+  try {
+    run.record = (await quick.lockDatabase.executeWithOptions({ summary: `lock ${name}` }, [lock])) ?? undefined;
+    const summary = await work(run, parsed.data);
+    run.end('done');
+    return { database: name, summary };
+  } catch (error) {
+    run.end(isCancellation(error) ? 'cancelled' : 'failed');
+    throw error instanceof RdsError ? failure(error.code, error.reason) : explained(error);
+  } finally {
+    await CancellationScope.nonCancellable(() => quick.unlockDatabase.executeWithOptions({ summary: `unlock ${name}` }, [lock]));
+  }
+}
+
+export class DatabaseRun {
+  readonly name: string;
+  readonly holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
+  readonly progress: DatabaseProgress;
+  record: Database | undefined;
+  readonly #user: string;
+
+  constructor(name: string, user: string) {
+    this.name = name;
+    this.#user = user;
+    this.progress = { database: name, phase: 'running', steps: [], startedAtMs: Date.now() };
+  }
+
+  get database(): Database {
+    if (!this.record) throw failure('UnknownDatabase', `there is no database ${this.name}; see: feitian rds ls`);
+    return this.record;
+  }
+
+  /** Shows a step. @returns the same for the options of its activity */
+  step(summary: string): { summary: string } {
+    this.progress.steps.push(summary);
+    this.#show();
+    return { summary };
+  }
+
+  end(phase: DatabaseProgress['phase']): void {
+    Object.assign(this.progress, { phase, finishedAtMs: Date.now() });
+    upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
+    this.#show();
+  }
+
+  /** Is never cancelled, so that the workflow always knows what the record says. */
+  async change(change: RecordChange): Promise<void> {
+    const summary = `record ${Object.keys(change).join(', ')}`;
+    this.record = await CancellationScope.nonCancellable(() =>
+      quick.changeDatabase.executeWithOptions({ summary }, [{ name: this.name, change }]),
+    );
+  }
+
+  look(): Promise<Facts> {
+    return quick.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
+  }
+
+  /** The nodes of the database that are up. */
+  upOf({ up }: Facts): string[] {
+    return this.database.nodes.filter((node) => up.includes(node));
+  }
+
+  until(summary: string, goal: Goal): Promise<string | null> {
+    return long.awaitDatabase.executeWithOptions(this.step(summary), [{ name: this.name, goal }]);
+  }
+
+  /** Waits until there is a primary, and the others of `nodes` follow it. */
+  async untilReady(nodes: readonly string[]): Promise<void> {
+    await this.until(nodes.length > 1 ? `wait for the primary and its standbys` : 'wait for the primary', { kind: 'ready', nodes });
+  }
+
+  /** @returns the versions of Postgres, in the order of the nodes */
+  prepare(nodes: readonly string[], needs: Needs): Promise<string[]> {
+    const programs = [`Postgres ${needs.version}`, ...(needs.patroni ? ['Patroni'] : []), ...(needs.pool ? ['PgBouncer'] : [])];
+    const options = this.step(`find or install ${programs.join(' and ')} on ${nodes.join(', ')}`);
+    return Promise.all(nodes.map((node) => agentOf(node).prepareDatabaseNode.executeWithOptions(options, [needs])));
+  }
+
+  /** Lets Dayu start the keepers on these nodes. */
+  async deploy(nodes: readonly string[], { restart = false } = {}): Promise<void> {
+    const { summary } = this.step(
+      `${restart ? 'restart' : 'start'} the ${nodes.length > 1 ? 'instances' : 'instance'} on ${nodes.join(', ')}`,
+    );
+    const application = applicationOf(this.name);
+    const version = await quick.registerDatabase.executeWithOptions({ summary: 'register the service' }, [this.database]);
+    const atOnce = { canary: 0, waveSize: '100%', maxUnavailable: '100%', gate: { bakeMs: 0, healthyWithinMs: 120_000 } };
+    // Is never cancelled, because the next step needs the lock of the service.
+    const result: RolloutResult = await CancellationScope.nonCancellable(() =>
+      executeChild('dayuRollout', {
+        workflowId: rolloutWorkflowId(application, uuid4().slice(0, 6)),
+        args: [{ application, version, user: this.#user, targets: { nodes }, restart, ...atOnce }],
+        parentClosePolicy: ParentClosePolicy.ABANDON,
+        staticSummary: summary,
+      }),
+    );
+    if (result.outcome !== 'done' && result.outcome !== 'unchanged') throw failure('NotPossible', `the rollout was ${result.outcome}`);
+  }
+
+  /** Ends the instances on these nodes, and deletes their files. A node that is down does so when it is back. */
+  async release(nodes: readonly string[], { up }: Facts): Promise<void> {
+    if (nodes.length === 0) return;
+    const options = this.step(`remove the ${nodes.length > 1 ? 'instances' : 'instance'} on ${nodes.join(', ')}`);
+    const release = async (node: string): Promise<void> => {
+      const order = { application: applicationOf(this.name) };
+      if (up.includes(node))
+        await agentOf(node)
+          .removeApplication.executeWithOptions(options, [order])
+          .catch((error) => this.step(describeOrderFailure(node, error)));
+      await quick.releaseDatabaseNode.executeWithOptions(options, [{ name: this.name, node, holder: this.holder }]);
+    };
+    await Promise.all(nodes.map(release));
+  }
+
+  /** `isNew`: also if there is one. @returns why its trial restore failed */
+  backUp({ isNew }: { isNew: boolean }): Promise<string | null> {
+    return long.backUpDatabase.executeWithOptions(this.step('make a backup, and restore it as a trial'), [
+      { database: this.database, isNew },
+    ]);
+  }
+
+  #show(): void {
+    const { phase, steps } = this.progress;
+    setCurrentDetails([`Database **${this.name}**: ${phase}`, '', ...codeBlock(steps.join('\n'))].join('\n'));
+  }
+}
+
+/** Runs `work`. If it fails or is cancelled, `undo` runs to its end first. */
+export async function orUndo<T>(work: () => Promise<T>, undo: (error: unknown) => Promise<void>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    await CancellationScope.nonCancellable(() => undo(error));
+    throw error;
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Upgrades a database. For a minor version, the instances restart one after the other with the newer programs. For a major version:
+ *
+ *  1. pg_upgrade checks the database while it runs.
+ *  2. Clients are shut out, and the standbys stop.
+ *  3. The primary stops, and makes the files of the new version beside the old ones.
+ *  4. The new version starts, and the standbys copy it.
+ *  5. Clients are let in. Up to here, a failure brings the old version back, and no commit is lost.
+ *  6. The old files are deleted when a backup of the new ones has been restored as a trial.
+ */
+import { isCancellation } from '@temporalio/workflow';
+import { needsOf } from '../../services/rds/core/change.ts';
+import { type DatabaseResult, upgradeSchema } from '../../services/rds/work-contract.ts';
+import { rootOf } from '../root-of.ts';
+import { primaryIn, reopen, restartAll } from './roles.ts';
+import { type DatabaseRun, type Facts, failure, long, orUndo, quick, withDatabase } from './run.ts';
+
+export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
+  return withDatabase(upgradeSchema, document, async (run, { version }) => {
+    const facts = await reopen(run);
+    const { name, nodes, version: from } = run.database;
+    if (version !== undefined && version < from)
+      throw failure('NotPossible', `${name} has version ${from}, and Postgres can't go back to ${version}`);
+    const away = nodes.find((node) => !facts.up.includes(node));
+    if (away !== undefined)
+      throw failure('NotPossible', `${away} is down, and an upgrade needs all instances; see: feitian rds status ${name}`);
+    return version === undefined || version === from ? await upgradeMinor(run, facts) : await upgradeMajor(run, version);
+  });
+}
+
+async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
+  const { name, nodes, build } = run.database;
+  const newest = await run.prepare(nodes, { ...needsOf(run.database), newest: true });
+  if (nodes.every((node, i) => facts.versions[node] === newest[i]))
+    return `${name} runs ${describe(facts)}, the newest that its nodes have or can install`;
+  await run.change({ build: build + 1 });
+  await restartAll(run);
+  return `${name} runs ${describe(await run.look())}`;
+}
+
+const describe = ({ versions }: Facts): string => `Postgres ${[...new Set(Object.values(versions))].sort().join(' and ')}`;
+
+async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
+  const { name, id, nodes, version: from } = run.database;
+  await run.prepare(nodes, { ...needsOf(run.database), tools: true });
+  await run.prepare(nodes, { ...needsOf(run.database), tools: true, version: to });
+  await run.untilReady(nodes);
+  const node = primaryIn(run, await run.look());
+
+  const upgrade = async (): Promise<void> => {
+    await long.checkDatabaseUpgrade.executeWithOptions(run.step(`check whether Postgres ${to} can take the database`), [
+      { database: run.database, to },
+    ]);
+    await run.change({ state: 'closed' });
+    await run.until('shut out the clients', { kind: 'ready', nodes, on: node });
+    await run.change({ upgrade: { to, node, begun: false } });
+    if (nodes.length > 1) await run.until('stop the standbys', { kind: 'resting', nodes: nodes.filter((each) => each !== node) });
+    await run.until('make sure that the primary has not changed', { kind: 'ready', nodes: [node], on: node });
+    await run.change({ upgrade: { to, node, begun: true } });
+    const problem = await run.until(`make the files of Postgres ${to}`, { kind: 'upgraded', node });
+    if (problem !== null) throw failure('PostgresFailed', problem);
+    await quick.forgetDatabaseVersion.executeWithOptions({ summary: 'forget earlier attempts' }, [{ id, version: to }]);
+    await run.change({ version: to, oldVersion: from, upgrade: null });
+    await run.until(`start Postgres ${to}`, { kind: 'ready', nodes });
+  };
+  await orUndo(upgrade, async (error) => {
+    if (run.database.state === 'closed') {
+      await run.change({ state: 'open', version: from, oldVersion: null, upgrade: null });
+      await run.until(`start Postgres ${from} again`, { kind: 'ready', nodes: run.upOf(await run.look()) });
+    }
+    if (!isCancellation(error))
+      throw failure('UpgradeFailed', `${name} stays on Postgres ${from}, with all its data. ${rootOf(error).message}`);
+  });
+
+  await run.change({ state: 'open' });
+  await run.until('let the clients in', { kind: 'ready', nodes });
+  await quick.forgetDatabaseVersion.executeWithOptions({ summary: `forget Postgres ${from}` }, [{ id, version: from }]);
+  const summary = `${name} runs ${describe(await run.look())}`;
+  const problem = await run.backUp({ isNew: false }).catch((error) => rootOf(error).message);
+  if (problem !== null) return `${summary}. The old files stay until "feitian rds backup ${name}" succeeds; now it failed: ${problem}`;
+  await run.change({ oldVersion: null });
+  return summary;
+}
