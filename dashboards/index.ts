@@ -10,6 +10,7 @@ import { nuwaDashboard } from './nuwa.ts';
 import { odpsDashboard } from './odps.ts';
 import { overviewDashboard } from './overview.ts';
 import { panguDashboard } from './pangu.ts';
+import { rdsDashboard } from './rds.ts';
 import { temporalDashboard } from './temporal.ts';
 import { zhongkuiDashboard } from './zhongkui.ts';
 
@@ -25,5 +26,6 @@ export const DASHBOARDS: readonly ((settings: Settings) => Dashboard)[] = [
   dayuDashboard,
   (settings) => clientServiceDashboard(OSS, OSS_METRICS, settings),
   odpsDashboard,
+  rdsDashboard,
   temporalDashboard,
 ];

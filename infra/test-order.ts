@@ -4,6 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 const FIRST = [
   'simulation/',
   'infra/cli-dayu.',
+  'cluster/databases.',
   'cluster/services.',
   'cluster/jobs.',
   'cluster/kill.',

@@ -8,6 +8,7 @@ import { nodeAlerts } from './nodes.ts';
 import { nuwaAlerts } from './nuwa.ts';
 import { odpsAlerts } from './odps.ts';
 import { panguAlerts } from './pangu.ts';
+import { rdsAlerts } from './rds.ts';
 import { zhongkuiAlerts } from './zhongkui.ts';
 
 /** All alerts, in one group per subsystem. */
@@ -20,5 +21,6 @@ export const ALERT_GROUPS: readonly AlertGroup[] = [
   dayuAlerts,
   clientServiceAlerts(OSS, OSS_METRICS),
   odpsAlerts,
+  rdsAlerts,
   backupAlerts,
 ];

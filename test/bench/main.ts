@@ -40,6 +40,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   odps: () => import('./odps.ts'),
   oss: () => import('./oss.ts'),
   pangu: () => import('./pangu.ts'),
+  rds: () => import('./rds.ts'),
   router: () => import('./router.ts'),
   scheduler: () => import('./scheduler.ts'),
 };

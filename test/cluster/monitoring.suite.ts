@@ -74,6 +74,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
         ['quota', 'set', 'photos', '--bytes', '1GiB'],
       ])
         expect(await feitian(['oss', ...args, '--dir', dir])).toMatchObject({ code: 0 });
+      expect(await feitian(['rds', 'create', 'shop', '--dir', dir])).toMatchObject({ code: 0 });
       working = keepWorking();
       const role = { volumes: { data: { copyEveryMs: 1_000 } } };
       await releaseHello(test, '1.0.0', {}, role);
@@ -115,6 +116,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
       const { processes } = test.cluster.info;
       const others = ['postgres', 'prometheus', 'grafana'];
       const wanted = processes.filter(({ role }) => !others.includes(role)).map(({ role, node }) => `${role} ${node ?? ''}`);
+      wanted.push(`rds-keeper ${JSON.parse((await feitian(['rds', 'status', 'shop', '--json', '--dir', dir])).stdout).primary}`);
       const up = async () => (await ask(prometheus, 'up == 1')).map(({ metric }) => `${metric.role} ${metric.node ?? ''}`).sort();
       await expect.poll(up, { interval: 500 }).toEqual(wanted.sort());
     });

@@ -29,6 +29,7 @@ export const QUIET_QUERIES: readonly Quiet[] = [
   { dashboard: 'Dayu', panel: 'Restarts', reason: NO_FAILURE },
   { dashboard: 'Dayu', panel: 'Requests that failed', reason: NO_FAILURE },
   { dashboard: 'Dayu', panel: 'Requests under way and retries', with: 'retries', reason: NO_FAILURE },
+  { dashboard: 'Databases', panel: 'Lag of standbys', reason: 'the database has one instance' },
   { dashboard: 'Temporal', panel: 'Failures', with: 'workflow_task', reason: 'no step of a workflow failed' },
   { dashboard: 'Temporal', panel: 'Errors', reason: NO_FAILURE },
 ];

@@ -28,7 +28,51 @@ const queries = (result: string) => `feitian_odps_queries_total{result="${result
 const sqlConnections = 'feitian_odps_used_share{what="connections", instance="q:1"}';
 const quota = (bucket: string) => `feitian_oss_bucket_quota_share{bucket="${bucket}", instance="o:1"}`;
 
+const ofShop = (metric: string, more = '') => `feitian_rds_${metric}{database="shop", node="node-1"${more}}`;
+const SHOP = [{ database: 'shop' }];
+
+/** An alert about databases: the series with which it fires after a quarter of an hour, and those with which it does not. */
+const databaseCases = (
+  alert: string,
+  bad: AlertCase['series'],
+  good: AlertCase['series'],
+  fires: AlertCase['fires'] = SHOP,
+): AlertCase[] => [
+  { title: 'fires for the database that has this trouble', alert, series: bad, at: '15m', fires },
+  { title: 'is silent just short of it', alert, series: good, at: '15m', fires: [] },
+];
+
 export const ALERT_CASES: readonly AlertCase[] = [
+  ...databaseCases(
+    'DatabaseDown',
+    { [ofShop('instances_wanted')]: '1x60' },
+    { [ofShop('instances_wanted')]: '3x60', [ofShop('primary')]: '1x57 0 0 0' },
+  ),
+  ...databaseCases(
+    'DatabaseStandbyMissing',
+    { [ofShop('instances_wanted')]: '3x60', [ofShop('standbys')]: '1x60' },
+    { [ofShop('instances_wanted')]: '3x60', [ofShop('standbys')]: '2x52 1x7' },
+  ),
+  ...databaseCases(
+    'DatabaseStandbyLags',
+    { [ofShop('lag_bytes', ', standby="node-2"')]: '100000000x60' },
+    { [ofShop('lag_bytes', ', standby="node-2"')]: '60000000x60' },
+    [{ database: 'shop', standby: 'node-2' }],
+  ),
+  ...databaseCases('DatabaseAlmostFull', { [ofShop('disk_level')]: '1x60' }, { [ofShop('disk_level')]: '0x60' }),
+  ...databaseCases('DatabaseFull', { [ofShop('disk_level')]: '2x60' }, { [ofShop('disk_level')]: '1x60' }),
+  ...databaseCases('DatabaseConnectionsFull', { [ofShop('connections_share')]: '0.95x60' }, { [ofShop('connections_share')]: '0.9x60' }),
+  ...databaseCases('DatabaseSlow', { [ofShop('slow_statements_total')]: '0+5x60' }, { [ofShop('slow_statements_total')]: '0+2x60' }),
+  ...databaseCases(
+    'DatabaseBackupFailing',
+    { [ofShop('backup_failing')]: '1x60' },
+    { [ofShop('backup_failing')]: '0x60', [ofShop('backup_age_seconds')]: '90000x60' },
+  ),
+  ...databaseCases(
+    'DatabaseCommitsCancelled',
+    { [ofShop('cancelled_waits_total')]: '0x50 1x9' },
+    { [ofShop('cancelled_waits_total')]: '3x60' },
+  ),
   {
     title: 'fires when one of fifty requests fails',
     alert: 'ObjectStorageFailing',

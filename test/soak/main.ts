@@ -11,6 +11,7 @@ const SOAKS: Record<
   pangu: () => import('./pangu.ts'),
   'pangu-breaks': () => import('./pangu-breaks.ts'),
   'pangu-kills': () => import('./pangu-kills.ts'),
+  rds: () => import('./rds.ts'),
 };
 
 const USAGE = `usage: npm run soak -- <name> [--minutes N] [--seed S]\n  names: ${Object.keys(SOAKS).join(', ')}`;

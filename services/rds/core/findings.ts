@@ -41,7 +41,9 @@ function ofPrimary(database: Database, { standbys = [], disk, backups, lostSlots
   const { name, instances, diskBytes } = database;
   const found: Finding[] = [];
   const logs = `see: feitian rds logs ${name}`;
-  if (instances > 1 && !standbys.some(({ isSynchronous }) => isSynchronous)) {
+  if (standbys.length > 0 && !standbys.some(({ isSynchronous }) => isSynchronous))
+    found.push({ problem: 'no standby can take over yet', advice: `if that lasts more than some seconds, ${logs}` });
+  if (instances > 1 && standbys.length === 0) {
     const effect = instances > 2 ? 'commits wait until one is back' : 'commits are only on the primary, and nobody can take over';
     found.push({ problem: `no standby confirms commits, so ${effect}`, advice: 'bring a standby back', stopsWrites: instances > 2 });
   }

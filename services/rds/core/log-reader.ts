@@ -13,7 +13,7 @@ const EVENTS: readonly [LogEvent, RegExp][] = [
   ],
 ];
 /** In `alter role`, `create subscription`, `dblink` and the like. The value may stand on a later line. */
-const PASSWORD = /\bpassword\b(?! authentication failed| does not match|_)|:\/\/[^\s:/@]+:(?=[^\s@/]+@)/i;
+const PASSWORD = /password(?! authentication failed| does not match)|:\/\/[^\s:/@]+:(?=[^\s@/]+@)/i;
 
 export class LogReader {
   #isHiding = false;

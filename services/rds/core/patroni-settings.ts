@@ -83,6 +83,7 @@ export function patroniFile(database: Database, place: PatroniPlace): object {
       basebackup: [{ checkpoint: 'fast' }],
     },
     watchdog: { mode: 'off' },
-    tags: { sync_priority: database.nextPrimary === node ? 1 : 0 },
+    // 0 would mean never.
+    tags: { sync_priority: database.nextPrimary === node ? 2 : 1 },
   };
 }

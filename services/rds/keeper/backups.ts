@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { z } from 'zod';
-import { Archiver, answerRequests, isSegment, MARKER, placeOf, timelineOf } from '../../archive/client.ts';
+import { Archiver, answerRequests, isSegment, MARKER, placeOf } from '../../archive/client.ts';
 import type { ArchiveStatus } from '../../archive/contract.ts';
 import { readJson, writeJson } from '../../backup/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
@@ -29,7 +29,7 @@ const CHECK_FILE = 'check.json';
 const checkSchema = z.object({ atMs: z.number(), problem: z.string().optional() });
 const CHECK_EVERY_MS = { passed: 7 * 86_400_000, failed: 3_600_000 };
 /** Less than the time that Postgres's command waits for an answer. */
-const STANDBY_WAIT = { ms: 45_000, everyMs: 1_000 };
+const STANDBY_WAIT = { ms: 55_000, everyMs: 1_000 };
 
 export interface BackupsOptions {
   surroundings: Surroundings;
@@ -207,11 +207,8 @@ export class InstanceBackups {
 /** Without this file the archiver writes nothing, because the directory may be a disk that is not mounted. */
 export const claimStore = (store: BackupStore, { id }: Database): Promise<void> => writeJson(store, MARKER, { clusterDir: id });
 
-/** Whether the primary has archived a file. It archives in order, and the history of a timeline before its segments. */
-function isCovered(file: string, archived: string): boolean {
-  if (archived === '') return false;
-  return isSegment(file) ? placeOf(file) <= placeOf(archived) : timelineOf(file) <= timelineOf(archived);
-}
+/** Whether a standby can drop a file. The primary archives in order. The history of a timeline is repeated in that of the next one. */
+const isCovered = (file: string, archived: string): boolean => !isSegment(file) || placeOf(file) <= placeOf(archived);
 
 const reasonOf = (error: unknown): string => (error instanceof FeitianError ? error.reason : messageOf(error));
 

@@ -24,6 +24,8 @@ export interface Surroundings extends Starter {
 export interface EngineView {
   /** Whether this instance may be the primary. */
   isLeader: boolean;
+  /** The standby that may take over. Postgres calls a standby synchronous some seconds before Patroni has recorded it. */
+  successor?: string;
   isCopying?: boolean;
   needsRestart?: boolean;
   problem?: string;

@@ -37,6 +37,17 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
   await writeOwn(home, FILE, file);
   const child = startChild(surroundings, [python, '-sB', home.at('launch.py'), home.at(FILE)], { PYTHONPATH: packages, PYTHONUTF8: '1' });
   const call = caller(place);
+  const over = new AbortController();
+  let successor: string | undefined;
+  const followSuccessor = async (): Promise<void> => {
+    for await (const news of nuwa.follow(`${PATRONI_PATH}/${scopeOf(database)}/sync`, { signal: over.signal })) {
+      const value = news.kind === 'snapshot' ? news.nodes[0]?.value : news.event.value;
+      const { leader, sync_standby } = JSON.parse(Buffer.from(value ?? []).toString() || '{}') as { leader?: string; sync_standby?: string };
+      successor = leader === node ? sync_standby : undefined;
+    }
+  };
+  followSuccessor().catch((error) => surroundings.log.warn({ error }, 'patroni.not_followed'));
+  void child.ended.then(() => over.abort());
   const order = async (method: string, path: string, body: object): Promise<void> => {
     const { status, answer } = await call(method, path, body);
     if (status !== 200) throw new RdsError('NotPossible', `Patroni says: ${answer}`);
@@ -49,7 +60,7 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
       const { status, answer } = await call('GET', '/primary');
       const { state, pending_restart } = JSON.parse(answer) as { state: string; pending_restart?: boolean };
       const problem = state.includes('failed') ? { problem: child.failure(`Postgres: ${state}`).reason } : {};
-      return { isLeader: status === 200, isCopying: state === 'creating replica', needsRestart: pending_restart === true, ...problem };
+      return { isLeader: status === 200, successor, isCopying: state === 'creating replica', needsRestart: pending_restart === true, ...problem };
     },
     async apply(now, isPrimary) {
       const next = JSON.stringify(patroniFile(now, place));

@@ -93,11 +93,15 @@ export class RunningInstance {
     const { look, backups } = this;
     const known = { revision: this.#applied.revision, version: this.#options.build.version, disk: this.#disk.now, problem: this.#problem };
     if (!look || (!look.isStandby && !this.#isPrimary)) return { ...known, state: this.#view.isCopying ? 'copying' : 'starting' };
-    const { standbys, connections, lostSlots } = look;
+    const { connections, lostSlots } = look;
     const running = { ...known, connections, needsRestart: look.needsRestart || this.#view.needsRestart };
     if (look.isStandby) return { ...running, state: 'standby' };
     const isRouted = this.#applied.isPrimary && this.#options.routes.isIn;
-    return { ...running, state: 'primary', isRouted, standbys, lostSlots, backups: backups.status, archived: backups.archived };
+    return { ...running, state: 'primary', isRouted, standbys: this.#standbys, lostSlots, backups: backups.status, archived: backups.archived };
+  }
+
+  get #standbys(): Look['standbys'] {
+    return (this.look?.standbys ?? []).map((each) => ({ ...each, isSynchronous: each.isSynchronous && each.node === this.#view.successor }));
   }
 
   get #isPrimary(): boolean {
@@ -198,7 +202,7 @@ export class RunningInstance {
 
   async #lookWhetherIsolated(): Promise<void> {
     const { instances } = this.#options.database();
-    if (!this.#isPrimary || !isIsolated(this.#replies!, this.look!.standbys, instances, this.#lookedAtMs)) return;
+    if (!this.#isPrimary || !isIsolated(this.#replies!, this.#standbys, instances, this.#lookedAtMs)) return;
     // Standbys that are dead can't take over.
     if ((await this.#options.keepersAlive()) >= instances) this.#isolated.abort();
   }

@@ -51,7 +51,7 @@ function rightsOf(access: string, user: string, owner: string): string[] {
 }
 
 const endSessions = (sql: Sql, name: string): Promise<unknown> =>
-  sql`select pg_terminate_backend(pid, 5000) from pg_stat_activity where usename = ${name}`;
+  sql`select pg_terminate_backend(pid, 5000) from pg_stat_activity where usename = ${name} and pid <> pg_backend_pid()`;
 
 /** What the user has made goes to the owner. */
 async function removeUser(socket: Socket, name: string, owner: string): Promise<void> {

@@ -262,6 +262,14 @@ describe('an instance', () => {
     });
   });
 
+  test('that hangs is killed and started again, if its health says so', async () => {
+    const health = { http: { port: 'http', path: '/healthz' }, intervalMs: 50, timeoutMs: 500, killAfterMs: 1_500 };
+    const [instance] = await node.deploy(await node.version('6.1.0', { role: { health } }));
+    process.kill(instance!.pid!, 'SIGSTOP');
+    await expect.poll(() => alive(instance!.pid!)).toBe(false);
+    await expect.poll(async () => (await node.entry())?.pid ?? instance!.pid).not.toBe(instance!.pid);
+  });
+
   test('that does not end when asked to is killed after its grace, with all that it started', async () => {
     const file = join(node.directory, 'child');
     const stubborn = `trap '' TERM; sleep 1000 & echo $! >${file}; trap '' TERM; while :; do wait; done`;

@@ -43,9 +43,9 @@ async function goDown(id: string): Promise<void> {
 }
 
 /** A version whose one role has a volume. Each test has a role of its own, and so volumes of its own. */
-async function keeper(role: string, version: string, { copyEveryMs = 60_000 } = {}): Promise<Deployment> {
+async function keeper(role: string, version: string, { copyEveryMs = 60_000, copies = true } = {}): Promise<Deployment> {
   const deployment = await node.version(version, {
-    role: { command: ['node', 'keeper.mjs'], health: { http: { port: 'http' } }, volumes: { data: { copyEveryMs } } },
+    role: { command: ['node', 'keeper.mjs'], health: { http: { port: 'http' } }, volumes: { data: { copyEveryMs, copies } } },
     files: { 'keeper.mjs': KEEPER },
   });
   const { descriptor } = deployment.release;
@@ -93,6 +93,17 @@ test('a volume survives the end of its process, a new version, and a removal wit
   });
   await node.deploy(two);
   expect(await ask('web', 'n1')).toMatchObject({ lines: ['first', 'second', 'third'], directory });
+  await node.agent.remove('hello', control);
+});
+
+test('a volume without copies stays on its node, and nothing of it is in Pangu', async () => {
+  const deployment = await keeper('local', '1.0.0', { copies: false });
+  await node.deploy(deployment);
+  await ask('local', 'n1', 'first');
+  await node.agent.remove('hello', control);
+  expect([(await setOf('local')).copies, await packsOf('local/1/data')]).toEqual([{}, 0]);
+  await node.deploy(deployment);
+  expect(await ask('local', 'n1')).toMatchObject({ lines: ['first'] });
   await node.agent.remove('hello', control);
 });
 

@@ -1,0 +1,161 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { freePort } from '../../infra/cluster/ports.ts';
+import { databasePrograms } from '../../infra/setup/database-programs.ts';
+import { runInstaller } from '../../infra/setup/install-once.ts';
+import { runProgram, type UserIds } from '../../services/base/run-program.ts';
+import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
+import { SIZE_DEFAULT } from '../../services/rds/contract.ts';
+import { settingsOf } from '../../services/rds/core/postgres-settings.ts';
+import { openCluster, type TestCluster } from '../helpers/cluster.ts';
+import { skipWithout } from '../helpers/programs.ts';
+import { feitian } from '../infra/feitian.ts';
+import { until } from '../services/rds/machines.ts';
+import { query } from '../services/rds/writers.ts';
+import type { BenchOptions, Row } from './main.ts';
+
+/**
+ * pgbench against a database at its address, in turns with the same build of Postgres without Feitian: one instance alone, three with Patroni on etcd (which must
+ * be on PATH). The peers have the same memory, but archive nothing and are reached directly.
+ */
+const CLIENTS = 8;
+const SCALE = 10;
+const WORKLOADS = { 'TPC-B': [], 'only reads': ['--select-only'] };
+
+interface Peer {
+  bin: string;
+  runAs: UserIds | undefined;
+  directory: string;
+  processes: ChildProcess[];
+}
+
+export async function run({ quick, say, rounds = quick ? 1 : 5, only = '1,3' }: BenchOptions): Promise<Row[]> {
+  const programs = databasePrograms('this machine');
+  const [{ bin }, runAs] = [await programs.postgres({ version: 18, tools: true }), await programs.runAs()];
+  const cluster = await openCluster({ nodes: 3, racks: 3 });
+  const rows: Row[] = [];
+  try {
+    for (const instances of only.split(',')) {
+      if (instances === '3' && skipWithout('etcd', 'three instances beside Patroni on etcd')) continue;
+      const peer = { bin, runAs, directory: await mkdtemp('/tmp/feitian-bench-'), processes: [] };
+      if (runAs) await chown(peer.directory, runAs.uid, runAs.gid);
+      try {
+        const urls = { ...(await create(cluster, instances)), peer: await (instances === '1' ? startPostgres : startPatroni)(peer) };
+        rows.push(...(await compare(bin, urls, { instances, rounds, seconds: quick ? 5 : 10, say })));
+      } finally {
+        await stop(peer);
+        await feitian(['rds', 'remove', `bench-${instances}`, '--dir', cluster.dir]);
+      }
+    }
+  } finally {
+    await cluster.stop();
+  }
+  return rows;
+}
+
+async function create({ dir, nuwa }: TestCluster, instances: string): Promise<{ address: string; direct: string }> {
+  const { code, stdout, stderr } = await feitian(['rds', 'create', `bench-${instances}`, '--instances', instances, '--dir', dir]);
+  if (code !== 0) throw new Error(stderr);
+  const [primary] = (await nuwa.list(`${SERVICES_PATH}/rds-bench-${instances}-primary`)).children;
+  const { port } = new URL(JSON.parse(Buffer.from(primary!.value).toString()).address);
+  return { address: stdout.trim(), direct: stdout.trim().replace(/:\d+\//, `:${port}/`) };
+}
+
+async function compare(
+  bin: string,
+  urls: Record<'address' | 'direct' | 'peer', string>,
+  { instances, rounds, seconds, say }: { instances: string; rounds: number; seconds: number; say: BenchOptions['say'] },
+): Promise<Row[]> {
+  const pgbench = async (url: string, args: string[]): Promise<number> => {
+    const { stdout } = await runProgram(`${bin}/pgbench`, args, { timeoutMs: 600_000, env: environmentOf(url) });
+    return Number(/^tps = ([\d.]+)/m.exec(stdout)?.[1]);
+  };
+  for (const url of [urls.address, urls.peer]) await pgbench(url, ['--initialize', '--quiet', `--scale=${SCALE}`]);
+  const rows: Row[] = [];
+  for (const [workload, args] of Object.entries(WORKLOADS)) {
+    const all: Record<keyof typeof urls, number>[] = [];
+    // The first round only warms up.
+    for (let round = 0; round <= rounds; round++) {
+      const measured = { address: 0, direct: 0, peer: 0 };
+      for (const name of ['address', 'direct', 'peer'] as const)
+        measured[name] = await pgbench(urls[name], [...args, `--client=${CLIENTS}`, `--time=${round === 0 ? 3 : seconds}`]);
+      say(`${instances} instances, ${workload}: ${JSON.stringify(measured)}`);
+      if (round > 0) all.push(measured);
+    }
+    const median = (of: (measured: (typeof all)[0]) => number): number => all.map(of).sort((a, b) => a - b)[Math.floor(all.length / 2)]!;
+    rows.push({
+      what: `${workload}, ${CLIENTS} clients, instances: ${instances}; medians`,
+      figures: {
+        'Feitian, transactions/s': median(({ address }) => address),
+        'peer, transactions/s': median(({ peer }) => peer),
+        'Feitian to peer': median(({ address, peer }) => address / peer),
+        'the same past the router': median(({ direct, peer }) => direct / peer),
+      },
+    });
+  }
+  return rows;
+}
+
+function environmentOf(url: string): Record<string, string> {
+  const { hostname, port, username, password, pathname } = new URL(url);
+  return { PGHOST: hostname, PGPORT: port, PGUSER: username, PGPASSWORD: password, PGDATABASE: pathname.slice(1) };
+}
+
+const { shared_buffers, max_wal_size } = settingsOf({ ...SIZE_DEFAULT, parameters: {} });
+const urlAt = (port: number): string => `postgres://postgres@127.0.0.1:${port}/postgres`;
+
+function start({ directory, runAs, processes }: Peer, [command, ...args]: string[], env: Record<string, string> = {}): void {
+  processes.unshift(spawn(command!, args, { cwd: directory, env: { PATH: process.env.PATH, ...env }, stdio: 'ignore', ...runAs }));
+}
+
+async function stop({ directory, processes }: Peer): Promise<void> {
+  for (const child of processes) if (child.kill('SIGINT')) await once(child, 'exit');
+  await rm(directory, { recursive: true, force: true });
+}
+
+async function startPostgres(peer: Peer): Promise<string> {
+  const { bin, directory, runAs } = peer;
+  const port = await freePort();
+  await runProgram(`${bin}/initdb`, ['-D', 'data', '-U', 'postgres', '--locale=C'], { timeoutMs: 60_000, cwd: directory, ...runAs });
+  const settings = Object.entries({ port, shared_buffers, max_wal_size, unix_socket_directories: directory });
+  start(peer, [`${bin}/postgres`, '-D', 'data', ...settings.map(([name, value]) => `--${name}=${value}`)]);
+  await until('Postgres', () => query(urlAt(port), 'select 1'));
+  return urlAt(port);
+}
+
+async function startPatroni(peer: Peer): Promise<string> {
+  const { bin, directory, runAs } = peer;
+  const { python, packages } = await databasePrograms('this machine').patroni();
+  await runInstaller(['python3', '-m', 'pip', 'install', '--quiet', '--target', join(directory, 'packages'), 'python-etcd']);
+  const [client, raft] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
+  start(peer, ['etcd', `--listen-client-urls=${client}`, `--advertise-client-urls=${client}`, `--listen-peer-urls=${raft}`]);
+  const ports: number[] = [];
+  for (const name of ['a', 'b', 'c']) {
+    const [port, api] = [await freePort(), `127.0.0.1:${await freePort()}`];
+    const address = `127.0.0.1:${port}`;
+    const settings = {
+      name,
+      scope: 'bench',
+      restapi: { listen: api, connect_address: api },
+      etcd3: { url: client },
+      bootstrap: {
+        initdb: [{ locale: 'C' }],
+        dcs: { loop_wait: 2, synchronous_mode: true, synchronous_mode_strict: true, postgresql: { parameters: { shared_buffers, max_wal_size } } },
+      },
+      postgresql: {
+        ...{ listen: address, connect_address: address, bin_dir: bin, data_dir: join(directory, name), pgpass: join(directory, `${name}.pgpass`) },
+        authentication: { superuser: { username: 'postgres' }, replication: { username: 'replicator' } },
+        parameters: { unix_socket_directories: directory },
+      },
+    };
+    await writeFile(join(directory, `${name}.yml`), JSON.stringify(settings), { mode: 0o644 });
+    start(peer, [python, '-m', 'patroni', `${name}.yml`], { PYTHONPATH: `${packages}:${directory}/packages` });
+    ports.push(port);
+    await until(`Patroni ${name}`, () => query(urlAt(port), 'select 1'));
+  }
+  const url = urlAt(ports[0]!);
+  await until('a synchronous standby', async () => (await query(url, `select from pg_stat_replication where sync_state = 'sync'`)).length > 0);
+  return url;
+}
