@@ -68,6 +68,11 @@ export interface ArchiverOptions {
   freeBytesMin?: number;
 }
 
+type Part = 'log' | 'look' | 'base';
+
+/** After a look has failed, for example during a restart of the database. */
+const LOOK_AGAIN_MS = 2_000;
+
 export class Archiver {
   readonly #options: ArchiverOptions & Required<Pick<ArchiverOptions, 'baseEveryMs' | 'lookEveryMs' | 'freeBytesMin'>>;
   readonly #sql: postgres.Sql;
@@ -83,8 +88,8 @@ export class Archiver {
   /** Base backups are made one at a time. */
   #turn: Promise<void> = Promise.resolve();
   #quiet: QuietSince;
-  /** What fails at present: to store the log, or to make base backups. One can fail while the other works. */
-  readonly #problems = new Map<'log' | 'base', NonNullable<ArchiveStatus['problem']>>();
+  /** What fails at present: to store the log, to reach the database or the store, or to make base backups. One can fail while the others work. */
+  readonly #problems = new Map<Part, NonNullable<ArchiveStatus['problem']>>();
   /** Log was dropped, so the next file that is stored begins a new series. */
   #hasHole = false;
 
@@ -137,6 +142,7 @@ export class Archiver {
     try {
       await this.#store(file, path);
       this.#problems.delete('log');
+      this.#problems.delete('look');
       await this.#tell();
       return 'ok';
     } catch (error) {
@@ -211,14 +217,16 @@ export class Archiver {
     while (!signal.aborted) {
       this.#lookNow = new AbortController();
       const now = AbortSignal.any([signal, this.#lookNow.signal]);
-      await this.#inTurn(() => this.#look()).catch((error) => this.#fails('log', error));
-      await delay(this.#options.lookEveryMs, undefined, { signal: now }).catch(() => {});
+      await this.#inTurn(() => this.#look()).catch((error) => this.#fails('look', error));
+      const { lookEveryMs } = this.#options;
+      await delay(this.#problems.has('look') ? Math.min(lookEveryMs, LOOK_AGAIN_MS) : lookEveryMs, undefined, { signal: now }).catch(() => {});
     }
   }
 
   async #look(): Promise<void> {
     const series = await this.#open();
     await this.#lookWhetherQuiet(series);
+    this.#problems.delete('look');
     const newest = spansOf([series]).at(-1);
     if (!newest || newest.missing !== undefined || newest.fromMs + this.#options.baseEveryMs <= Date.now()) {
       try {
@@ -309,7 +317,7 @@ export class Archiver {
     if (bases.length + files.length > 0) log.info({ bases: bases.length, files: files.length }, 'archive.expired');
   }
 
-  async #fails(what: 'log' | 'base', error: unknown): Promise<void> {
+  async #fails(what: Part, error: unknown): Promise<void> {
     if (this.#stopping.signal.aborted) return;
     const message = error instanceof FeitianError ? error.reason : messageOf(error);
     const known = this.#problems.get(what);
@@ -322,7 +330,7 @@ export class Archiver {
     const { dataDir, onStatus } = this.#options;
     const series = this.#series ? [...this.#older, this.#series] : this.#older;
     const marks = await readdir(join(dataDir, 'pg_wal', 'archive_status')).catch(() => []);
-    const problem = this.#problems.get('log') ?? this.#problems.get('base');
+    const problem = this.#problems.get('log') ?? this.#problems.get('look') ?? this.#problems.get('base');
     const spans = spansOf(series);
     const waiting = marks.filter((name) => name.endsWith('.ready')).length;
     onStatus({

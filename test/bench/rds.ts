@@ -126,7 +126,7 @@ async function startPostgres(peer: Peer): Promise<string> {
 }
 
 async function startPatroni(peer: Peer): Promise<string> {
-  const { bin, directory, runAs } = peer;
+  const { bin, directory } = peer;
   const { python, packages } = await databasePrograms('this machine').patroni();
   await runInstaller(['python3', '-m', 'pip', 'install', '--quiet', '--target', join(directory, 'packages'), 'python-etcd']);
   const [client, raft] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];

@@ -37,9 +37,10 @@ export async function run({
       const [name, target] = isFirst
         ? [names[(count + seed) % names.length]!, 'primary' as const]
         : [names[random.int(names.length)]!, TARGETS[random.int(TARGETS.length)]!];
+      const beganMs = performance.now();
       const gapMs = await victim.suffer(name, target);
       const line = `${count}. ${name} (${target}): no writes for ${(gapMs / 1_000).toFixed(1)} s`;
-      say(line);
+      say(`${line}, whole again after ${Math.round((performance.now() - beganMs) / 1_000)} s`);
       longestMs = Math.max(longestMs, gapMs);
       if (gapMs > GAP_MS_MAX) slow.push(line);
       const [lost, late] = [await writers.lost(), writers.fromOldPrimaries()];

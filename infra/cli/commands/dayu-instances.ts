@@ -109,5 +109,7 @@ async function execBeside(member: Membership, choice: LogChoice, command: string
     const output = body.isError ? process.stderr : process.stdout;
     if (!output.write(Buffer.from(attachment))) await new Promise((resolve) => output.once('drain', resolve));
   }
+  // A pipe that stays open would keep this process alive.
+  if (!process.stdin.isTTY) process.stdin.destroy();
   return (await call.reply).code;
 }

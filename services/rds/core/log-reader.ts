@@ -15,12 +15,16 @@ const EVENTS: readonly [LogEvent, RegExp][] = [
 /** In `alter role`, `create subscription`, `dblink` and the like. The value may stand on a later line. */
 const PASSWORD = /password(?! authentication failed| does not match)|:\/\/[^\s:/@]+:(?=[^\s@/]+@)/i;
 
+/** Answers to the keeper and to Patroni, which ask several times a second while Postgres starts or stops. */
+const NOISE = /\] FATAL: {2}the database system is (starting up|shutting down)$|^\/\S+:\d+ - (\w+ connections|no response)$/;
+
 export class LogReader {
   #isHiding = false;
 
   /** @returns the line to write, if any. A message ends at its first password. */
   read(line: string): { text: string | undefined; event: LogEvent | undefined } {
     if (this.#isHiding && line.startsWith('\t')) return { text: undefined, event: undefined };
+    if (NOISE.test(line)) return { text: undefined, event: undefined };
     const found = PASSWORD.exec(line);
     this.#isHiding = found !== null;
     const [, level, message] = MESSAGE.exec(line) ?? [];

@@ -19,6 +19,7 @@ import type { DatabaseInstance } from '../keeper-contract.ts';
 import { inEachDatabase, type Socket, urlOf } from './connect.ts';
 import { assertRoomForCopy } from './disk.ts';
 import type { Surroundings } from './engine.ts';
+import { stateOf } from './postmaster-file.ts';
 import { discard } from './home.ts';
 import { restoreInto } from './make-data.ts';
 
@@ -29,7 +30,7 @@ const CHECK_FILE = 'check.json';
 const checkSchema = z.object({ atMs: z.number(), problem: z.string().optional() });
 const CHECK_EVERY_MS = { passed: 7 * 86_400_000, failed: 3_600_000 };
 /** Less than the time that Postgres's command waits for an answer. */
-const STANDBY_WAIT = { ms: 55_000, everyMs: 1_000 };
+const STANDBY_WAIT = { ms: 55_000, everyMs: 500 };
 
 export interface BackupsOptions {
   surroundings: Surroundings;
@@ -53,7 +54,6 @@ export class InstanceBackups {
   #check: z.output<typeof checkSchema> | null | undefined;
   #checking: Promise<void> | undefined;
   #checkedBaseAtMs: number | undefined;
-  #isLeaving = false;
   /** The last segment that the primary is known to have archived. */
   #primaryArchived = '';
 
@@ -99,11 +99,6 @@ export class InstanceBackups {
     return this.#check?.problem;
   }
 
-  /** Postgres is about to stop, and would wait for each answer. */
-  leave(): void {
-    this.#isLeaving = true;
-  }
-
   /** After Postgres has stopped, because it hands over the end of its log while it stops. */
   async stop(): Promise<void> {
     this.#stopping.abort(new Error('the instance stops'));
@@ -137,7 +132,8 @@ export class InstanceBackups {
       if (!isCovered(file, this.#primaryArchived))
         this.#primaryArchived = (await this.#options.primary().catch(() => undefined))?.archived ?? '';
       if (isCovered(file, this.#primaryArchived)) return 'ok';
-      if (this.#isLeaving || performance.now() > untilMs)
+      // A Postgres that stops waits for the answer.
+      if ((await stateOf(this.#dataDir))?.state === 'stopping' || performance.now() > untilMs)
         throw new Error('the primary has not archived this file yet, so the standby keeps it');
       await pause(STANDBY_WAIT.everyMs, this.#stopping.signal);
       this.#stopping.signal.throwIfAborted();

@@ -1,10 +1,10 @@
 /** A Postgres that only the keeper can reach, for files that are being made or checked. */
-import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Settings, settingsText } from '../core/postgres-settings.ts';
 import { type Child, type Starter, startChild } from './child.ts';
 import type { Socket } from './connect.ts';
 import { writeOwn } from './home.ts';
+import { stateOf } from './postmaster-file.ts';
 
 export const RULES_FILE = 'hba.conf';
 
@@ -65,8 +65,7 @@ export async function withPrivatePostgres<T>(files: Files, settings: Settings, u
   }
 }
 
-/** Postgres says so in the eighth line of a file, which may still be that of the one before. */
 async function isReady({ home, directory }: Files, { pid }: Child): Promise<boolean> {
-  const lines = (await readFile(home.at(`${directory}/postmaster.pid`), 'utf8').catch(() => '')).split('\n');
-  return Number(lines[0]) === pid && lines[7]?.trim() === 'ready';
+  const said = await stateOf(home.at(directory));
+  return said?.pid === pid && said?.state === 'ready';
 }

@@ -142,7 +142,6 @@ export class RunningInstance {
       if (failure) throw failure;
       over.abort();
       routes.set([]);
-      this.backups.leave();
       await Promise.race([engine.stop(), delay(STOP_MS_MAX, undefined, { ref: false })]);
     } finally {
       over.abort();

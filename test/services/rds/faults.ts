@@ -95,8 +95,8 @@ export class Victim {
     }
   }
 
-  async status(): Promise<DatabaseStatus> {
-    return JSON.parse(await this.machines.feitian('rds', 'status', 'shop', '--json'));
+  status(): Promise<DatabaseStatus> {
+    return this.machines.status('shop');
   }
 
   /** Waits until nothing is wrong. @returns the machine of each role */
@@ -117,9 +117,10 @@ export class Victim {
 
   /** Keeps a fault until writes are back in spite of it. `during` runs before it ends. @returns the longest time without writes, until all is whole again */
   async suffer(name: FaultName, target: Target, during?: (machine: string) => Promise<void>): Promise<number> {
+    // From now on, so that late effects of the fault before count too.
+    const beganMs = performance.now();
     const machine = (await this.whole())[target];
     await this.writesAgain();
-    const beganMs = performance.now();
     const end = FAULTS[name](this.machines, machine);
     try {
       await delay(LASTING.includes(name) && target === 'primary' ? LASTING_MS : 1_000);

@@ -9,6 +9,10 @@ import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { type DatabaseStatus, statusOf } from '../../../infra/cli/ui/rds/status.ts';
+import { readClusterInfo } from '../../../infra/cluster/cluster-file.ts';
+import { joinCluster } from '../../../services/nuwa/client.ts';
+import { Records } from '../../../services/rds/client.ts';
 import { freePort } from '../../../infra/cluster/ports.ts';
 import { temporalCommand } from '../../../infra/cluster/temporal.ts';
 import { ensureTemporalCli } from '../../../infra/setup/temporal.ts';
@@ -63,6 +67,7 @@ export class Machines {
   readonly #bridge = `ftb${process.pid}`;
   readonly #processes = new Map<string, ChildProcess>();
   #postgres: TestPostgres | undefined;
+  #member: ReturnType<typeof joinCluster> | undefined;
   #forwarder: Server | undefined;
   #env: Record<string, string> = {};
   #ports = { nuwa: 0, zookeeper: 0 };
@@ -84,10 +89,17 @@ export class Machines {
     return `${this.#net}.1`;
   }
 
+  /** Asks as `feitian rds status` does, without the cost of a process. */
+  async status(name: string): Promise<DatabaseStatus> {
+    const cluster = await readClusterInfo(this.dir);
+    const member = await (this.#member ??= joinCluster({ cluster: cluster.name, nuwa: cluster.nuwa.kuafu, creator: 'test' }));
+    return await statusOf({ ...member, cluster }, await new Records(member.nuwa).get(name), this.dir);
+  }
+
   /** Runs the command line. @returns its output */
   async feitian(...args: string[]): Promise<string> {
     const { code, stdout, stderr } = await feitian(args, { FEITIAN_DIR: this.dir });
-    if (code !== 0 && !args.includes('status')) throw new Error(`feitian ${args.join(' ')}: ${stderr}`);
+    if (code !== 0) throw new Error(`feitian ${args.join(' ')}: ${stderr}`);
     return stdout;
   }
 
@@ -188,6 +200,7 @@ export class Machines {
   }
 
   async stop(): Promise<void> {
+    await (await this.#member)?.leave();
     for (const child of this.#processes.values()) child.kill('SIGKILL');
     for (const machine of MACHINES) {
       attempt('fsfreeze', '--unfreeze', this.diskOf(machine));
