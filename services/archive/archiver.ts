@@ -219,7 +219,9 @@ export class Archiver {
       const now = AbortSignal.any([signal, this.#lookNow.signal]);
       await this.#inTurn(() => this.#look()).catch((error) => this.#fails('look', error));
       const { lookEveryMs } = this.#options;
-      await delay(this.#problems.has('look') ? Math.min(lookEveryMs, LOOK_AGAIN_MS) : lookEveryMs, undefined, { signal: now }).catch(() => {});
+      await delay(this.#problems.has('look') ? Math.min(lookEveryMs, LOOK_AGAIN_MS) : lookEveryMs, undefined, { signal: now }).catch(
+        () => {},
+      );
     }
   }
 

@@ -1,4 +1,4 @@
-/** No password is stored or sent: each is derived from the key of its database, where it is needed. */
+/** Passwords are not passed around: each is derived from the key of its database, where it is needed. */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { readSharedKey } from '../nuwa/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';

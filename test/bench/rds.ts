@@ -142,10 +142,21 @@ async function startPatroni(peer: Peer): Promise<string> {
       etcd3: { url: client },
       bootstrap: {
         initdb: [{ locale: 'C' }],
-        dcs: { loop_wait: 2, synchronous_mode: true, synchronous_mode_strict: true, postgresql: { parameters: { shared_buffers, max_wal_size } } },
+        dcs: {
+          loop_wait: 2,
+          synchronous_mode: true,
+          synchronous_mode_strict: true,
+          postgresql: { parameters: { shared_buffers, max_wal_size } },
+        },
       },
       postgresql: {
-        ...{ listen: address, connect_address: address, bin_dir: bin, data_dir: join(directory, name), pgpass: join(directory, `${name}.pgpass`) },
+        ...{
+          listen: address,
+          connect_address: address,
+          bin_dir: bin,
+          data_dir: join(directory, name),
+          pgpass: join(directory, `${name}.pgpass`),
+        },
         authentication: { superuser: { username: 'postgres' }, replication: { username: 'replicator' } },
         parameters: { unix_socket_directories: directory },
       },
@@ -156,6 +167,9 @@ async function startPatroni(peer: Peer): Promise<string> {
     await until(`Patroni ${name}`, () => query(urlAt(port), 'select 1'));
   }
   const url = urlAt(ports[0]!);
-  await until('a synchronous standby', async () => (await query(url, `select from pg_stat_replication where sync_state = 'sync'`)).length > 0);
+  await until(
+    'a synchronous standby',
+    async () => (await query(url, `select from pg_stat_replication where sync_state = 'sync'`)).length > 0,
+  );
   return url;
 }

@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Address } from '../../infra/cli/ui/rds/address.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
+import { postgresPrograms } from '../../infra/setup/postgres.ts';
 import { createCareRound } from '../../infra/temporal/care-for-databases.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { Records } from '../../services/rds/client.ts';
@@ -46,7 +47,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       expect(await refused('create', 'solo')).toContain('there is a database solo already');
       expect(await refused('create', 'other', '--memory', '1TiB')).toContain('NoRoom');
       expect(await refused('create', 'other', '--port', String(before.readPort))).toContain('leads to');
-      expect(await refused('set', 'solo', 'work_mem=much')).toContain('invalid value for parameter "work_mem": "much"');
+      expect(await refused('set', 'solo', 'work_mem=much')).toContain('InvalidParameter: invalid value for parameter "work_mem": "much"');
       expect(await refused('set', 'solo', 'fsync=off')).toContain('fsync is set by Feitian');
       expect(await refused('switchover', 'solo')).toContain('solo has no standby');
       expect(await refused('restore', 'solo', '--to', '2001-01-01')).toContain('cannot be restored');
@@ -58,7 +59,9 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
 
     test('gets its old parameters back if it cannot start with the new ones', async () => {
       expect(await refused('set', 'solo', 'shared_preload_libraries=no_such_library')).toContain('no_such_library');
-      expect(await query(await rds('url', 'solo', '--user', 'postgres'), 'show shared_preload_libraries')).toEqual([{ shared_preload_libraries: '' }]);
+      expect(await query(await rds('url', 'solo', '--user', 'postgres'), 'show shared_preload_libraries')).toEqual([
+        { shared_preload_libraries: '' },
+      ]);
     });
 
     test('loses no row when its node is killed, and never starts without its files', async () => {
@@ -79,6 +82,9 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
 
     test('is restored to a second before a table was dropped, under load', async () => {
       await query(url, 'create table precious as select generate_series(1, 1000) as n');
+      const subscribe = `create subscription news connection 'host=/nowhere' publication news with (connect = false)`;
+      const admin = await rds('url', 'solo', '--user', 'postgres');
+      for (const statement of [subscribe, 'alter subscription news enable']) await query(admin, statement);
       const writers = new Writers(url);
       await until('rows', async () => writers.confirmed.length > 10);
       const before = writers.confirmed.map(({ id }) => id);
@@ -92,6 +98,8 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
 
       expect(copy).toMatch(/^postgres:\/\/solo-restored:.*\/solo-restored$/);
       expect(await query(copy, 'select count(*)::int from precious')).toEqual([{ count: 1000 }]);
+      expect(await query(copy, 'select subenabled from pg_subscription')).toEqual([{ subenabled: false }]);
+      await query(admin, 'alter subscription news disable');
       const ids = (await query(copy, 'select id from rows')).map(({ id }) => id);
       expect(ids).toEqual(expect.arrayContaining(before));
       expect(Math.max(...ids)).toBeLessThanOrEqual(last);
@@ -125,6 +133,19 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       await member.leave();
     });
 
+    test('stays with its build of Postgres until it is upgraded', async ({ skip }) => {
+      const [brought, before] = [dirname((await postgresPrograms()).postgres), await status('solo')];
+      const { id, nodes, build } = before.record;
+      const home = join(layoutOf(cluster().dir).dataOf('tubo', nodes[0]!), 'services/rds-solo/volumes/postgres/1/data', id);
+      // As if it had been made before a newer one was installed.
+      await writeFile(join(home, 'build.json'), JSON.stringify({ build, bin: brought }));
+      await rds('restart', 'solo');
+      const minor = async (): Promise<number> => Number((await query(url, 'show server_version_num'))[0]!.server_version_num);
+      const old = await minor();
+      if ((await rds('upgrade', 'solo')).includes('the newest')) skip('no newer Postgres can be installed');
+      expect(await minor()).toBeGreaterThan(old);
+    });
+
     test('gives each user its access, and ends that of an old password', async () => {
       const reader = await rds('user', 'add', 'solo', 'report', '--access', 'read');
       const writer = await rds('user', 'add', 'solo', 'importer');
@@ -132,6 +153,8 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       await query(url, 'insert into imported values (1)');
       expect(await query(reader, 'select n from imported')).toEqual([{ n: 1 }]);
       await expect(query(reader, 'delete from imported')).rejects.toThrow('permission denied');
+      expect(await refused('user', 'add', 'solo', 'report')).toContain('has the user report already');
+      expect(await rds('psql', 'solo', '-At', '-c', 'select 1', '--user', 'report', '-c', 'select user')).toBe('1\nreport');
       const again = await rds('user', 'password', 'solo', 'report');
       await expect(query(reader, 'select 1')).rejects.toThrow('password authentication failed');
       await answers(again);
@@ -160,9 +183,13 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
     test('refuses writes near its limit, and takes them again when there is room', async () => {
       await query(url, 'create unlogged table filler (text text); alter table filler alter text set storage plain');
       const fill = () => query(url, `insert into filler select repeat('x', 4000) from generate_series(1, 3000)`);
-      const isRefused = async (): Promise<boolean> => String(await fill().catch(String)).includes('cannot execute INSERT in a read-only transaction');
+      const isRefused = async (): Promise<boolean> =>
+        String(await fill().catch(String)).includes('cannot execute INSERT in a read-only transaction');
       // The first refusal may end again, when a checkpoint has freed log.
-      await until('a refusal that lasts', async () => (await isRefused()) && (await status('solo')).state === 'down' && (await isRefused()));
+      await until(
+        'a refusal that lasts',
+        async () => (await isRefused()) && (await status('solo')).state === 'down' && (await isRefused()),
+      );
       expect((await status('solo')).problems).toMatchObject([{ problem: expect.stringContaining('so it refuses writes') }]);
       await query(url, 'begin read write; drop table filler; commit');
       await until('writes', () => query(url, 'insert into imported values (4)'));

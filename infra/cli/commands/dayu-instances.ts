@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
+import { withPackages } from '../../../services/ace/core/app-descriptor.ts';
 import { DAYU_AGENT_SERVICE, dayuAgentService, type Instance } from '../../../services/dayu/contract.ts';
 import { print, UsageError } from '../ui/action.ts';
+import { runtimeOf } from '../ui/app/existing-app.ts';
 import { wholeNumber } from '../ui/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
 import { colors as pc } from '../ui/colors.ts';
-import { instancesOf, tellSilent } from '../ui/dayu.ts';
+import { dayuMasterOf, instancesOf, tellSilent } from '../ui/dayu.ts';
 import { chosenInstances, instanceName, type LogChoice, printLogs } from '../ui/instance-logs.ts';
 import { untilInterrupted } from '../ui/interrupt.ts';
 import { renderTable, right } from '../ui/table.ts';
@@ -98,7 +100,9 @@ async function execBeside(member: Membership, choice: LogChoice, command: string
   const [instance] = await chosenInstances(member, choice);
   if (!instance) throw new Error(`no instance of ${choice.application} is running there; see: feitian dayu ps`);
   const agent = kuafu.service(dayuAgentService, `nuwa://${cluster.name}/${DAYU_AGENT_SERVICE}/${instance.node}`);
-  const call = agent.exec({ application: choice.application, instance: instanceName(instance), command }, { signal });
+  const isApp = runtimeOf(await dayuMasterOf(member).application({ application: choice.application })) !== undefined;
+  const request = { application: choice.application, instance: instanceName(instance), command: isApp ? withPackages(command) : command };
+  const call = agent.exec(request, { signal });
   const sendInput = async (): Promise<void> => {
     // A person who types nothing must not keep the command waiting at its end.
     if (!process.stdin.isTTY) for await (const chunk of process.stdin) await call.send({}, chunk as Buffer);

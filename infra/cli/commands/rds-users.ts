@@ -1,9 +1,10 @@
+import { rm } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { Records } from '../../../services/rds/client.ts';
 import { ACCESSES } from '../../../services/rds/contract.ts';
 import { type Change, changeSchema } from '../../../services/rds/work-contract.ts';
 import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
-import { type Address, addressOf, loginOf } from '../ui/rds/address.ts';
+import { type Address, addressOf, loginOf, passwordPath } from '../ui/rds/address.ts';
 import { runWork, say } from '../ui/rds/work.ts';
 import { renderTable } from '../ui/table.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
@@ -30,13 +31,21 @@ export function registerUsers(rds: Command): void {
     'feitian rds user add shop report --access read',
   )
     .addOption(
-      new Option('--access <access>', 'read: all tables; write: as the owner; replication: also logical replication')
-        .choices(ACCESSES)
-        .default('write'),
+      new Option(
+        '--access <access>',
+        'read: all tables; write: as the owner; replication: also logical replication (default for a new user: write)',
+      ).choices(ACCESSES),
     )
     .answer(
-      (database: string, user: string, { dir, access }: VerbOptions & { access: (typeof ACCESSES)[number] }) =>
-        changeUser(dir, user, { database, users: { [user]: access } }),
+      async (database: string, user: string, { dir, json, access: given }: VerbOptions & { access?: (typeof ACCESSES)[number] }) => {
+        const { users: all } = await inCluster(dir, ({ nuwa }) => new Records(nuwa).get(database));
+        const before = Object.hasOwn(all, user) ? all[user]!.access : undefined;
+        if (before && !given)
+          throw new Error(`${database} has the user ${user} already; for its address: feitian rds url ${database} --user ${user}`);
+        const address = await changeUser({ dir, json }, user, { database, users: { [user]: given ?? 'write' } });
+        if (address && before && before !== given) say(`${user} has the access ${given} now, in place of ${before}`);
+        return address;
+      },
       ({ url }) => url,
     );
 
@@ -46,8 +55,8 @@ export function registerUsers(rds: Command): void {
     'give a user a new password, and print the address for it',
     'feitian rds user password shop shop',
   ).answer(
-    async (database: string, user: string, { dir }: VerbOptions) => {
-      const address = await changeUser(dir, user, { database, newPasswords: [user] });
+    async (database: string, user: string, { dir, json }: VerbOptions) => {
+      const address = await changeUser({ dir, json }, user, { database, newPasswords: [user] });
       if (address && user === database) say(`new connections of apps fail until you bind them again: feitian app bind APP ${database}`);
       return address;
     },
@@ -60,13 +69,17 @@ export function registerUsers(rds: Command): void {
     'end the connections of a user, and remove it; its tables go to the owner',
     'feitian rds user remove shop report',
   ).answer(
-    (database: string, user: string, { dir }: VerbOptions) =>
-      runWork(dir, 'rdsChange', changeSchema, { database, users: { [user]: null } }),
+    async (database: string, user: string, { dir }: VerbOptions) => {
+      const result = await runWork(dir, 'rdsChange', changeSchema, { database, users: { [user]: null } });
+      if (result) await rm(passwordPath(dir, database, user), { force: true });
+      return result;
+    },
     (_result, _database, user) => `removed ${user}`,
   );
 }
 
-async function changeUser(dir: string, user: string, change: Omit<Change, 'user'>): Promise<Address | undefined> {
+async function changeUser(options: VerbOptions, user: string, change: Omit<Change, 'user'>): Promise<Address | undefined> {
+  const { dir } = options;
   if (!(await runWork(dir, 'rdsChange', changeSchema, change))) return undefined;
-  return addressOf(await inCluster(dir, (member) => loginOf(member, change.database, user)), dir);
+  return addressOf(await inCluster(dir, (member) => loginOf(member, change.database, user)), options);
 }

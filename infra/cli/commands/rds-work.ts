@@ -1,6 +1,5 @@
 /** The verbs of `feitian rds` that run a workflow and wait for it. */
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { storeAddress } from '../../../services/backup/client.ts';
 import { Records } from '../../../services/rds/client.ts';
@@ -17,7 +16,7 @@ import { MOMENT_EXAMPLES, parseMoment } from '../../backup/archive/moment-text.t
 import { asTyped, UsageError } from '../ui/action.ts';
 import { collect, positiveDuration, positiveSize, wholeNumber } from '../ui/arguments.ts';
 import { clusterIn, inCluster } from '../ui/cluster.ts';
-import { type Address, addressOf, loginOf, routerHost } from '../ui/rds/address.ts';
+import { type Address, addressOf, loginOf, passwordsDirectory, routerHost } from '../ui/rds/address.ts';
 import { runWork, say } from '../ui/rds/work.ts';
 import { type Verb, type VerbOptions, verb } from '../ui/verb.ts';
 
@@ -73,12 +72,13 @@ function parametersOf(changes: readonly string[]): Record<string, string | null>
 const summaryOf = ({ summary }: DatabaseResult): string => asTyped(summary);
 
 /** Runs a workflow that makes a database. */
-async function made(dir: string, work: () => Promise<DatabaseResult | undefined>): Promise<Address | undefined> {
+async function made(options: VerbOptions, work: () => Promise<DatabaseResult | undefined>): Promise<Address | undefined> {
+  const { dir } = options;
   routerHost(await clusterIn(dir));
   const result = await work();
   if (!result) return undefined;
   say(result.summary);
-  return addressOf(await inCluster(dir, (member) => loginOf(member, result.database)), dir);
+  return addressOf(await inCluster(dir, (member) => loginOf(member, result.database)), options);
 }
 
 export function registerCreate(rds: Command): void {
@@ -93,7 +93,7 @@ export function registerCreate(rds: Command): void {
     (database: string, changes: string[], options: NewOptions & { version?: number }) => {
       const parameters = parametersOf(changes) as Record<string, string>;
       const document = { database, version: options.version, parameters, ...sizeOf(options), ...placeOf(options) };
-      return made(options.dir, () => runWork(options.dir, 'rdsCreate', createSchema, document));
+      return made(options, () => runWork(options.dir, 'rdsCreate', createSchema, document));
     },
     ({ url }) => url,
   );
@@ -150,7 +150,7 @@ export function registerChanges(rds: Command): void {
       if (moment === undefined) throw new UsageError(`--to "${options.to}" is not a time such as ${MOMENT_EXAMPLES}`);
       const to = moment === 'latest' ? moment : new Date(moment).toISOString();
       const document = { database: given ?? (await restoredName(dir, from)), from, to, ...sizeOf(options), ...placeOf(options) };
-      return await made(dir, () => runWork(dir, 'rdsRestore', restoreSchema, document));
+      return await made(options, () => runWork(dir, 'rdsRestore', restoreSchema, document));
     },
     ({ url }) => url,
   );
@@ -173,7 +173,7 @@ export function registerChanges(rds: Command): void {
     .option('--force', 'remove it also if no last backup can be made')
     .answer(async (database: string, { dir, force }: VerbOptions & { force?: boolean }) => {
       const result = await runWork(dir, 'rdsRemove', removeSchema, { database, force });
-      if (result) await rm(join(dir, 'keys', 'databases', database), { recursive: true, force: true });
+      if (result) await rm(passwordsDirectory(dir, database), { recursive: true, force: true });
       return result;
     }, summaryOf);
 }
@@ -183,6 +183,9 @@ function restoredName(dir: string, from: string): Promise<string> {
   return inCluster(dir, async ({ nuwa }) => {
     const records = new Records(nuwa);
     const name = (await records.removed()).find(({ id }) => id === from)?.name ?? from;
-    return (await records.find(name)) ? `${name.slice(0, 21)}-restored` : name;
+    const present = await records.find(name);
+    if (present && present.state !== 'open')
+      throw new Error(`${name} is being made, upgraded or removed; wait until that has ended, or give the new database a name`);
+    return present ? `${name.slice(0, 21)}-restored` : name;
   });
 }

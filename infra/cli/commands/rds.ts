@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { Records } from '../../../services/rds/client.ts';
 import { applicationOf } from '../../../services/rds/contract.ts';
 import { print, printJson } from '../ui/action.ts';
-import { wholeNumber } from '../ui/arguments.ts';
+import { collect, wholeNumber } from '../ui/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
 import { leftLogs } from '../ui/dayu.ts';
 import { printLogs } from '../ui/instance-logs.ts';
@@ -54,24 +54,25 @@ export function register(program: Command): void {
     .option('--read', 'the address for reads from standbys')
     .run(
       onCluster,
-      async (member: Membership, name: string, { dir, user }: LoginOptions) => addressOf(await loginOf(member, name, user), dir),
+      async (member: Membership, name: string, options: LoginOptions) => addressOf(await loginOf(member, name, options.user), options),
       ({ url, readUrl }, _name, { read }) => (read ? readUrl : url),
     );
 
   verb(
     rds,
     'psql <name> [arguments...]',
-    'run psql on a database; its own options come after --',
+    'run psql on a database; other options are passed on to it',
     'feitian rds psql shop',
-    "feitian rds psql shop -- -c 'select now()'",
+    "feitian rds psql shop -At -c 'select now()'",
   )
     .option('--user <name>', 'the user; postgres is the superuser (default: the owner)')
     .option('--read', 'connect to a standby')
-    .option('-c, --command <sql>', 'run this, and exit')
-    .answer(async (name: string, args: string[], { dir, user, read, command }: LoginOptions & { command?: string }) => {
+    .allowUnknownOption()
+    .option('-c, --command <sql>', 'run this, and exit; can be repeated', collect)
+    .answer(async (name: string, args: string[], { dir, user, read, command = [] }: LoginOptions & { command?: string[] }) => {
       const login = await inCluster(dir, (member) => loginOf(member, name, user));
       const port = read ? login.database.readPort : login.database.port;
-      process.exitCode = await runPsql(login, port, [...args, ...(command === undefined ? [] : ['-c', command])]);
+      process.exitCode = await runPsql(login, port, [...args, ...command.flatMap((each) => ['-c', each])]);
     });
 
   registerChanges(rds);

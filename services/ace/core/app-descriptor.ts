@@ -28,8 +28,9 @@ export function appDescriptor(
   };
 }
 
-/** Runs a line for the shell in the directory of a package, with what the build has installed. */
-export const shellCommand = (line: string): string[] => ['/bin/sh', `${APP_DIRECTORY}/run.sh`, '/bin/sh', '-c', line];
+/** Runs a command in the directory of a package, with what the build has installed. */
+export const withPackages = (command: readonly string[]): string[] => ['/bin/sh', `${APP_DIRECTORY}/run.sh`, ...command];
+export const shellCommand = (line: string): string[] => withPackages(['/bin/sh', '-c', line]);
 
 const ENVIRONMENT = {
   NODE_ENV: 'production',

@@ -81,6 +81,13 @@ function ofNode(
   if (own.problem !== undefined) return [{ problem: `${node}: ${own.problem}`, advice: logs }];
   if (own.needsRestart) return [{ problem: `${node} runs with old parameters`, advice: `restart it: feitian rds restart ${name}` }];
   if (!primary || own === primary) return [];
+  if (own.disk && own.disk.level !== 'ok' && primary.disk?.level === 'ok')
+    return [
+      {
+        problem: `${node} uses ${formatBytes(own.disk.usedBytes)}, and has ${formatBytes(own.disk.freeBytes)} free`,
+        advice: 'free space there, or raise --disk',
+      },
+    ];
   const seen = primary.standbys?.find((each) => each.node === node);
   if (!seen) return [{ problem: `${node} does not follow the primary (${own.state})`, advice: `if that lasts, ${logs}` }];
   return seen.lagBytes > LAG_BYTES_MAX ? [{ problem: `${node} is ${formatBytes(seen.lagBytes)} of log behind`, advice: logs }] : [];

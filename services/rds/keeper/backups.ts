@@ -19,9 +19,9 @@ import type { DatabaseInstance } from '../keeper-contract.ts';
 import { inEachDatabase, type Socket, urlOf } from './connect.ts';
 import { assertRoomForCopy } from './disk.ts';
 import type { Surroundings } from './engine.ts';
-import { stateOf } from './postmaster-file.ts';
 import { discard } from './home.ts';
 import { restoreInto } from './make-data.ts';
+import { stateOf } from './postmaster-file.ts';
 
 /** Beside the data directory, which Patroni copies and empties. */
 export const REQUESTS = '../log-requests';
@@ -38,6 +38,8 @@ export interface BackupsOptions {
   store: BackupStore;
   socket: Socket;
   bin: string;
+  /** Aborts when the instance begins to stop. A trial restore that ends then has not failed. */
+  signal: AbortSignal;
   /** What the primary says about itself, if it answers. */
   primary(): Promise<DatabaseInstance | undefined>;
 }
@@ -179,9 +181,9 @@ export class InstanceBackups {
   async #tryRestore(): Promise<void> {
     const { surroundings, database, store, bin } = this.#options;
     const { home, log } = surroundings;
-    const { signal } = this.#stopping;
+    const signal = AbortSignal.any([this.#options.signal, this.#stopping.signal]);
     const files = { home, output: { write: () => {} }, bin, directory: 'trial', signal };
-    const settings = { ...settingsOf(database()), archive_mode: 'off', shared_buffers: '32MB', fsync: 'off' };
+    const settings = { ...settingsOf(database()), archive_mode: 'off', shared_buffers: '32MB', max_worker_processes: '0', fsync: 'off' };
     let problem: string | undefined;
     try {
       await assertRoomForCopy(home, database().version);

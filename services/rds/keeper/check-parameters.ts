@@ -20,7 +20,11 @@ export async function checkParameters(
     await runTool(starter, [`${bin}/postgres`, '-C', 'port', '-D', home.at(''), `--config-file=${home.at(FILE)}`], signal);
   } catch (cause) {
     if (!hasCode(cause, 'PostgresFailed')) throw cause;
-    const said = [...String(cause.details.log).matchAll(/(?:LOG|HINT|DETAIL|FATAL): {2}(?!configuration file)(.*?)(?: in file .*)?$/gm)];
+    const said = [
+      ...String(cause.details.log).matchAll(
+        /(?:LOG|HINT|DETAIL|FATAL): {2}(?!configuration file|skipping missing)(.*?)(?: in file .*)?$/gm,
+      ),
+    ];
     throw new RdsError('InvalidParameter', said.map(([, text]) => text).join('. ') || cause.reason, { cause });
   }
   const fixed = await withSql(socket, (sql) => sql`select lower(name) as name from pg_settings where context = 'postmaster'`);

@@ -14,7 +14,7 @@ import type { Keepers } from '../keepers.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
 import { claimStore } from './backups.ts';
 import type { Surroundings } from './engine.ts';
-import { hasData, writeOwn } from './home.ts';
+import { discard, hasData, writeOwn } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
 import { makeData } from './make-data.ts';
 import { RULES_FILE } from './private-postgres.ts';
@@ -164,8 +164,9 @@ export class Keeper {
       pool: this.#atStart.pool,
       keepersAlive: async () => (await this.#options.keepers.of(this.#database)).size,
       onProblem,
+      signal,
     });
-    await this.running.run(signal).finally(() => (this.running = undefined));
+    await this.running.run().finally(() => (this.running = undefined));
   }
 
   /** A standby gets its files from Patroni. Nothing ever takes the place of lost files by itself. */
@@ -176,7 +177,7 @@ export class Keeper {
     const { version, state, nodes, origin, isReplicated } = database;
     if (await hasData(home, version)) return;
     if (state !== 'creating' || nodes[0] !== node) {
-      if (isReplicated) return await this.#untilPrimary(signal);
+      if (isReplicated) return await this.#prepareCopy(signal);
       throw new RdsError(
         'NotPossible',
         `its files are not in ${home.real}. If they are lost, see "When all instances are lost" in docs/databases.md`,
@@ -194,10 +195,12 @@ export class Keeper {
     });
   }
 
-  /** Without a primary, Patroni would look for one only every 10 s. */
-  async #untilPrimary(signal: AbortSignal): Promise<void> {
+  /** Waits for a primary, which Patroni would look for only every 10 s. Then removes what an interrupted copy has left, with which Patroni would do nothing. */
+  async #prepareCopy(signal: AbortSignal): Promise<void> {
     this.#state = 'starting';
     while (!signal.aborted && !(await this.#primary())) await pause(LOOK_FOR_PRIMARY_MS, signal);
+    signal.throwIfAborted();
+    await discard(this.#options.surroundings.home, this.#database.version);
   }
 
   async #primary(): Promise<DatabaseInstance | undefined> {

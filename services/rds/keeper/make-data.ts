@@ -57,7 +57,7 @@ export async function makeData(
   if (source) {
     const old = quoteName(origin!.name);
     const renames = old === own ? [] : [`alter role ${old} rename to ${own}`, `alter database ${old} rename to ${own}`];
-    await restoreInto(made, source, settings, finish(renames));
+    await restoreInto(made, source, settings, finish([...renames, 'update pg_subscription set subenabled = false']));
   } else {
     await initialize(made, version);
     await withPrivatePostgres(made, settings, finish([`create role ${own}`, `create database ${own} owner ${own}`]));

@@ -42,7 +42,10 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
   const followSuccessor = async (): Promise<void> => {
     for await (const news of nuwa.follow(`${PATRONI_PATH}/${scopeOf(database)}/sync`, { signal: over.signal })) {
       const value = news.kind === 'snapshot' ? news.nodes[0]?.value : news.event.value;
-      const { leader, sync_standby } = JSON.parse(Buffer.from(value ?? []).toString() || '{}') as { leader?: string; sync_standby?: string };
+      const { leader, sync_standby } = JSON.parse(Buffer.from(value ?? []).toString() || '{}') as {
+        leader?: string;
+        sync_standby?: string;
+      };
       successor = leader === node ? sync_standby : undefined;
     }
   };
@@ -60,7 +63,13 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
       const { status, answer } = await call('GET', '/primary');
       const { state, pending_restart } = JSON.parse(answer) as { state: string; pending_restart?: boolean };
       const problem = state.includes('failed') ? { problem: child.failure(`Postgres: ${state}`).reason } : {};
-      return { isLeader: status === 200, successor, isCopying: state === 'creating replica', needsRestart: pending_restart === true, ...problem };
+      return {
+        isLeader: status === 200,
+        successor,
+        isCopying: state === 'creating replica',
+        needsRestart: pending_restart === true,
+        ...problem,
+      };
     },
     async apply(now, isPrimary) {
       const next = JSON.stringify(patroniFile(now, place));

@@ -32,6 +32,8 @@ export async function writePrivateSettings(files: Files, settings: Settings): Pr
     unix_socket_directories: sockets,
     hba_file: home.at(RULES_FILE),
     autovacuum: 'off',
+    // A subscription in a copy would take changes away from the original.
+    max_logical_replication_workers: '0',
   };
   await writeOwn(home, `${directory}/postgresql.conf`, settingsText({ archive_mode: 'off', ...settings, ...own }));
 }

@@ -45,7 +45,7 @@ export class GaveUp extends Error {
   }
 }
 
-export interface RunningOptions extends Pick<BackupsOptions, 'surroundings' | 'database' | 'store' | 'primary'> {
+export interface RunningOptions extends Pick<BackupsOptions, 'surroundings' | 'database' | 'store' | 'primary' | 'signal'> {
   build: PostgresBuild;
   routes: InstanceRoutes;
   /** As the record was when the keeper started. */
@@ -97,11 +97,22 @@ export class RunningInstance {
     const running = { ...known, connections, needsRestart: look.needsRestart || this.#view.needsRestart };
     if (look.isStandby) return { ...running, state: 'standby' };
     const isRouted = this.#applied.isPrimary && this.#options.routes.isIn;
-    return { ...running, state: 'primary', isRouted, standbys: this.#standbys, lostSlots, backups: backups.status, archived: backups.archived };
+    return {
+      ...running,
+      state: 'primary',
+      isRouted,
+      standbys: this.#standbys,
+      lostSlots,
+      backups: backups.status,
+      archived: backups.archived,
+    };
   }
 
   get #standbys(): Look['standbys'] {
-    return (this.look?.standbys ?? []).map((each) => ({ ...each, isSynchronous: each.isSynchronous && each.node === this.#view.successor }));
+    return (this.look?.standbys ?? []).map((each) => ({
+      ...each,
+      isSynchronous: each.isSynchronous && each.node === this.#view.successor,
+    }));
   }
 
   get #isPrimary(): boolean {
@@ -122,8 +133,8 @@ export class RunningInstance {
   }
 
   /** Runs until the signal aborts. Fails if something ends or hangs. Nothing of it runs afterwards. */
-  async run(signal: AbortSignal): Promise<void> {
-    const { surroundings, database, build, routes, pool } = this.#options;
+  async run(): Promise<void> {
+    const { surroundings, database, build, routes, pool, signal } = this.#options;
     const over = new AbortController();
     let pooler: Child | undefined;
     try {

@@ -18,12 +18,14 @@ export async function applyUsers(socket: Socket, database: Database, key: string
     const roles = await sql`select rolname as name, rolpassword as verifier, shobj_description(oid, 'pg_authid') as mark from pg_authid`;
     for (const [name, access] of wanted) {
       const found = roles.find((role) => role.name === name);
+      if (found && !found.mark?.startsWith(MARK) && access !== 'admin' && access !== 'owner')
+        throw new Error(`a role ${name} was made by SQL; choose another name, or drop that role`);
       const verifier = verifierOf(passwordOf(key, database, name));
       const [user, mark] = [quoteName(name), `${MARK}${access} of ${database.name}`];
       const statements = [
         ...(found ? [] : [`create role ${user}`]),
         ...(found?.verifier === verifier ? [] : [`alter role ${user} password '${verifier}'`]),
-        ...(found?.mark === mark ? [] : [...rightsOf(access, user, owner), `comment on role ${user} is '${mark}'`]),
+        ...(found?.mark === mark ? [] : [...rightsOf(access, user, owner, !found), `comment on role ${user} is '${mark}'`]),
       ];
       // Several statements in one text are one transaction.
       if (statements.length > 0) await sql.unsafe(statements.join('; '));
@@ -36,7 +38,7 @@ export async function applyUsers(socket: Socket, database: Database, key: string
 }
 
 /** Whoever may write acts as the owner, so that all tables belong to one role. */
-function rightsOf(access: string, user: string, owner: string): string[] {
+function rightsOf(access: string, user: string, owner: string, isNew: boolean): string[] {
   if (access === 'admin') return [];
   if (access === 'standby') return [`alter role ${user} login replication`];
   if (access === 'owner') return [`alter role ${user} login createdb`];
@@ -44,7 +46,7 @@ function rightsOf(access: string, user: string, owner: string): string[] {
   return [
     `alter role ${user} login ${access === 'replication' ? 'replication' : 'noreplication'}`,
     `grant ${granted} to ${user}`,
-    `revoke ${revoked} from ${user}`,
+    ...(isNew ? [] : [`revoke ${revoked} from ${user}`]),
     // Only the user's own role has the right to replicate.
     `alter role ${user} ${access === 'write' ? `set role ${owner}` : 'reset role'}`,
   ];

@@ -6,13 +6,28 @@ const SEGMENT_BYTES = 16 * 1_048_576;
 /** `2:5` is segment 5 of timeline 2. */
 const segment = (short: string): string => `0000000${short[0]}${'0'.repeat(15)}${short[2]}`;
 /** Timeline 2 begins within segment 4, and timeline 3 exactly at segment 6. */
-const HISTORY = parseHistory('00000003.history', '1\t0/4000100\tno recovery target specified\n\n2\t0/6000000\tno recovery target specified\n', SEGMENT_BYTES);
+const HISTORY = parseHistory(
+  '00000003.history',
+  '1\t0/4000100\tno recovery target specified\n\n2\t0/6000000\tno recovery target specified\n',
+  SEGMENT_BYTES,
+);
 
 function spans(log: string, base: string, more: Partial<Series> = {}) {
   const files = log.split(' ').map((short) => ({ file: segment(short), writtenMs: 10 * Number(short[2]), name: short }));
   const bases = [{ id: 'base', endedMs: 1, firstSegment: segment(base), lastSegment: segment(base) }];
-  const series = { id: 's', cluster: 'c', segmentBytes: SEGMENT_BYTES, bases, log: new Map(files.map((each) => [each.file, each])), history: HISTORY };
-  return spansOf([{ ...series, ...more }]).map(({ segments, missing, toMs }) => ({ log: segments.map(({ name }) => name).join(' '), missing, toMs }));
+  const series = {
+    id: 's',
+    cluster: 'c',
+    segmentBytes: SEGMENT_BYTES,
+    bases,
+    log: new Map(files.map((each) => [each.file, each])),
+    history: HISTORY,
+  };
+  return spansOf([{ ...series, ...more }]).map(({ segments, missing, toMs }) => ({
+    log: segments.map(({ name }) => name).join(' '),
+    missing,
+    toMs,
+  }));
 }
 
 test('a span follows the newest timeline, and leaves out what an old primary wrote later', () => {

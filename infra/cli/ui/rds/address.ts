@@ -1,10 +1,11 @@
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { passwordOf, Records, readKey } from '../../../../services/rds/client.ts';
 import { ADMIN, type Database } from '../../../../services/rds/contract.ts';
 import type { ClusterInfo } from '../../../cluster/cluster-file.ts';
 import { writePrivateFile } from '../../../cluster/private-file.ts';
 import type { Membership } from '../cluster.ts';
+import type { VerbOptions } from '../verb.ts';
 
 export interface Login {
   database: Database;
@@ -38,12 +39,18 @@ export interface Address {
   passwordFile: string;
 }
 
-/** Also writes the file with the password. `dir`: of the cluster. */
-export function addressOf(login: Login, dir: string): Address {
+/** `dir`: of the cluster. */
+export const passwordsDirectory = (dir: string, database: string): string => resolve(dir, 'keys', 'databases', database);
+export const passwordPath = (dir: string, database: string, user: string): string =>
+  join(passwordsDirectory(dir, database), `${user}.password`);
+
+/** Writes the file with the password if its path is printed, or if it is there already. */
+export function addressOf(login: Login, { dir, json }: VerbOptions): Address {
   const { database, user, password } = login;
-  const directory = resolve(dir, 'keys', 'databases', database.name);
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  const passwordFile = join(directory, `${user}.password`);
-  writePrivateFile(passwordFile, password);
+  const passwordFile = passwordPath(dir, database.name, user);
+  if (json || existsSync(passwordFile)) {
+    mkdirSync(passwordsDirectory(dir, database.name), { recursive: true, mode: 0o700 });
+    writePrivateFile(passwordFile, password);
+  }
   return { name: database.name, url: urlOf(login), readUrl: urlOf(login, database.readPort), passwordFile };
 }

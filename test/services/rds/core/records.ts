@@ -10,6 +10,11 @@ export const shop = (more: Partial<Database> = {}): Database => ({
 });
 
 export const follower = (node: string, isSynchronous = false, lagBytes = 0) => ({ node, isSynchronous, lagBytes });
-export const standby = (node: string, more: Partial<DatabaseInstance> = {}): DatabaseInstance => ({ node, state: 'standby', revision: 5, ...more });
+export const standby = (node: string, more: Partial<DatabaseInstance> = {}): DatabaseInstance => ({
+  node,
+  state: 'standby',
+  revision: 5,
+  ...more,
+});
 export const primary = (more: Partial<DatabaseInstance> = {}): DatabaseInstance =>
   standby('a', { state: 'primary', isRouted: true, standbys: [follower('b', true), follower('c')], ...more });

@@ -16,15 +16,29 @@ describe('a workflow that waits for a whole database', () => {
     ['goes on when all follow the primary', WHOLE, undefined],
     ['waits while two say that they are the primary', [primary(), primary({ node: 'b' })], { why: 'there is no primary' }],
     ['waits until the primary has applied the record', [primary({ revision: 4 })], { why: 'a has not applied the change' }],
-    ['waits without a limit for a copy', [primary(), standby('b'), standby('c', { state: 'copying' })], { why: 'c is copying', isWork: true }],
-    ['waits for a synchronous standby', [primary({ standbys: [follower('b'), follower('c')] }), ...WHOLE.slice(1)], { why: 'no standby is synchronous' }],
-    ['learns why an instance does not start', [primary(), standby('b', { problem: 'no memory' })], { why: 'b: no memory', isProblem: true }],
+    [
+      'waits without a limit for a copy',
+      [primary(), standby('b'), standby('c', { state: 'copying' })],
+      { why: 'c is copying', isWork: true },
+    ],
+    [
+      'waits for a synchronous standby',
+      [primary({ standbys: [follower('b'), follower('c')] }), ...WHOLE.slice(1)],
+      { why: 'no standby is synchronous' },
+    ],
+    [
+      'learns why an instance does not start',
+      [primary(), standby('b', { problem: 'no memory' })],
+      { why: 'b: no memory', isProblem: true },
+    ],
   ])('%s', (_, instances, waiting) => {
     expect(waitingFor(ready, shop(), instances)).toEqual(waiting);
   });
 
   test('does not take a silent standby for one that has stopped', () => {
-    expect(waitingFor({ kind: 'resting', nodes: ['b', 'c'] }, shop(), [standby('b', { state: 'resting' })])).toEqual({ why: 'c has not stopped' });
+    expect(waitingFor({ kind: 'resting', nodes: ['b', 'c'] }, shop(), [standby('b', { state: 'resting' })])).toEqual({
+      why: 'c has not stopped',
+    });
   });
 });
 
@@ -46,7 +60,8 @@ describe('findings', () => {
   });
 
   test('tell a full node from a full database', () => {
-    const advice = (usedBytes: number) => findingsOf(shop(), [primary({ disk: { usedBytes, freeBytes: 1, level: 'readOnly' } })], false)[0]!.advice;
+    const advice = (usedBytes: number) =>
+      findingsOf(shop(), [primary({ disk: { usedBytes, freeBytes: 1, level: 'readOnly' } })], false)[0]!.advice;
     expect([advice(GIB), advice(9.6 * GIB)]).toEqual(['free space on that node', 'give it more: feitian rds set shop --disk 20GiB']);
   });
 
@@ -71,7 +86,10 @@ test.each([
 
 test('during an upgrade only the primary works, and a keeper without a record rests', () => {
   const duties = (begun: boolean) => ['a', 'b'].map((node) => dutyOf(shop({ upgrade: { to: 19, node: 'a', begun } }), node).kind);
-  expect([duties(false), duties(true)]).toEqual([['run', 'rest'], ['upgrade', 'rest']]);
+  expect([duties(false), duties(true)]).toEqual([
+    ['run', 'rest'],
+    ['upgrade', 'rest'],
+  ]);
   expect([dutyOf(undefined, 'a'), dutyOf(shop(), 'd')]).toEqual([{ kind: 'rest' }, { kind: 'rest' }]);
 });
 

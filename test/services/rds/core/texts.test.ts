@@ -36,10 +36,17 @@ describe('the log', () => {
 });
 
 describe('a parameter', () => {
-  test.each(['fsync', 'synchronous_commit', 'archive_command', 'restore_command', 'include_dir', 'hba_file', 'dynamic_library_path', 'a b', 'Port'])(
-    'named %s is refused',
-    (name) => expect(parameterProblem(name, 'x')).toBeDefined(),
-  );
+  test.each([
+    'fsync',
+    'synchronous_commit',
+    'archive_command',
+    'restore_command',
+    'include_dir',
+    'hba_file',
+    'dynamic_library_path',
+    'a b',
+    'Port',
+  ])('named %s is refused', (name) => expect(parameterProblem(name, 'x')).toBeDefined());
 
   test('stays one value in the file', () => {
     expect(parameterProblem('search_path', "a'\nfsync=off")).toContain('line breaks');
