@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { Records } from '../../../services/rds/client.ts';
 import { applicationOf } from '../../../services/rds/contract.ts';
 import { print, printJson } from '../ui/action.ts';
-import { collect, wholeNumber } from '../ui/arguments.ts';
+import { wholeNumber } from '../ui/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
 import { leftLogs } from '../ui/dayu.ts';
 import { printLogs } from '../ui/instance-logs.ts';
@@ -68,11 +68,10 @@ export function register(program: Command): void {
     .option('--user <name>', 'the user; postgres is the superuser (default: the owner)')
     .option('--read', 'connect to a standby')
     .allowUnknownOption()
-    .option('-c, --command <sql>', 'run this, and exit; can be repeated', collect)
-    .answer(async (name: string, args: string[], { dir, user, read, command = [] }: LoginOptions & { command?: string[] }) => {
+    .answer(async (name: string, args: string[], { dir, user, read }: LoginOptions) => {
       const login = await inCluster(dir, (member) => loginOf(member, name, user));
       const port = read ? login.database.readPort : login.database.port;
-      process.exitCode = await runPsql(login, port, [...args, ...command.flatMap((each) => ['-c', each])]);
+      process.exitCode = await runPsql(login, port, args);
     });
 
   registerChanges(rds);

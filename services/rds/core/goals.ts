@@ -44,7 +44,7 @@ export function waitingFor(goal: Goal, database: Database, instances: readonly D
         ? undefined
         : { why: `${goal.node} is not the synchronous standby` };
     case 'ready': {
-      const troubled = goal.nodes.map(on).find((each) => each?.problem !== undefined);
+      const troubled = [...goal.nodes.map(on), primary].find((each) => each?.problem !== undefined);
       if (troubled) return waitingOn(troubled.node, troubled);
       if (!primary) return withoutPrimary(database, instances);
       if (goal.on !== undefined && primary.node !== goal.on) return { why: `the primary is on ${primary.node}, not on ${goal.on}` };
