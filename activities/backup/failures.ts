@@ -1,7 +1,7 @@
 import { ApplicationFailure, CancelledFailure } from '@temporalio/activity';
 import { BackupError, isWrongPlace } from '../../services/backup/client.ts';
 import { MENDABLE } from '../../services/backup/contract.ts';
-import { FeitianError, messageOf } from '../../services/base/errors.ts';
+import { reasonOf } from '../../services/base/errors.ts';
 
 /**
  * Makes a failure that the workflow hears of at once, while Temporal would repeat the activity in silence. The workflow tells people the reason. It tries again
@@ -10,7 +10,7 @@ import { FeitianError, messageOf } from '../../services/base/errors.ts';
 export function explainBackup(error: unknown): unknown {
   if (error instanceof ApplicationFailure || error instanceof CancelledFailure) return error;
   const isFinal = error instanceof BackupError && error.code !== 'PlaceFailed';
-  const message = error instanceof FeitianError ? error.reason : messageOf(error);
+  const message = reasonOf(error);
   return ApplicationFailure.create({ nonRetryable: true, type: isFinal ? error.code : MENDABLE, message, cause: error as Error });
 }
 

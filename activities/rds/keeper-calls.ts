@@ -3,7 +3,6 @@ import { Context } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
 import { type KeeperClient, Keepers } from '../../services/rds/client.ts';
 import { type Database, RdsError } from '../../services/rds/contract.ts';
-import { primaryOf } from '../../services/rds/core/goals.ts';
 import { settingsOf } from '../../services/rds/core/postgres-settings.ts';
 import { beating } from '../beating.ts';
 import type { RdsServices } from './services.ts';
@@ -17,20 +16,15 @@ const CALL_MS_MAX = 7 * 86_400_000;
 const patient = () => ({ timeoutMs: CALL_MS_MAX, signal: Context.current().cancellationSignal });
 
 /** Waits for a primary, and asks again while it refuses with NotPossible. */
-export function withPrimary<T>(
-  services: RdsServices,
-  database: Database,
-  use: (keeper: KeeperClient, node: string) => Promise<T>,
-): Promise<T> {
+function withPrimary<T>(services: RdsServices, database: Database, use: (keeper: KeeperClient, node: string) => Promise<T>): Promise<T> {
   const keepers = new Keepers(services);
   const untilMs = performance.now() + PRIMARY_MS_MAX;
   return beating(async ({ sleep }) => {
     for (;;) {
       try {
-        const node = primaryOf(await keepers.instances(database))?.node;
-        const keeper = (await keepers.of(database)).get(node ?? '');
-        if (!keeper) throw new RdsError('NotPossible', `${database.name} has no primary; see: feitian rds status ${database.name}`);
-        return await use(keeper, node!);
+        const primary = await keepers.primary(database);
+        if (!primary) throw new RdsError('NotPossible', `${database.name} has no primary; see: feitian rds status ${database.name}`);
+        return await use(primary.keeper, primary.instance.node);
       } catch (error) {
         if (!hasCode(error, 'NotPossible') || performance.now() > untilMs) throw error;
         await sleep(AGAIN_MS);

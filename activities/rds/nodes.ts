@@ -1,5 +1,5 @@
 /** Where a database runs: its nodes, and its service in Dayu. */
-import { hasCode } from '../../services/base/errors.ts';
+import { unless } from '../../services/base/errors.ts';
 import { childrenOf, packDescriptor, parseSet, Routes, uploadPackage } from '../../services/dayu/client.ts';
 import { removedSet, volumeSetsPath } from '../../services/dayu/core/volumes.ts';
 import { TUBO_SERVICE } from '../../services/fuxi/contract.ts';
@@ -29,9 +29,7 @@ export interface DatabaseFacts {
 export function createNodeActivities(services: RdsServices) {
   const { nuwa, kuafu, pangu, dayuMaster, fuxiMaster, nuwaServers } = services;
   const applicationIfAny = (name: string) =>
-    dayuMaster.application({ application: applicationOf(name) }).catch((error) => {
-      if (!hasCode(error, 'UnknownApplication')) throw error;
-    });
+    dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));
   return {
     /** `before`: what the present instances take. Failures: NoRoom; ProgramMissing, if Patroni could not reach Nuwa. */
     async chooseDatabaseNodes({ before, ...wanted }: Wanted & { before: { cpu: number; memoryMiB: number } }): Promise<string[]> {
@@ -75,9 +73,8 @@ export function createNodeActivities(services: RdsServices) {
       const descriptor = descriptorOf(database);
       const packed = await packDescriptor(descriptor);
       await uploadPackage(pangu, packed);
-      await dayuMaster.registerRelease({ descriptor, digest: packed.digest, bytes: packed.bytes }).catch((error) => {
-        if (!hasCode(error, 'VersionExists')) throw error; // an earlier version of Feitian has made it, and it works too
-      });
+      // An earlier version of Feitian may have made this release. That one works too.
+      await dayuMaster.registerRelease({ descriptor, digest: packed.digest, bytes: packed.bytes }).catch(unless('VersionExists'));
       await new Routes(nuwa).setPorts(descriptor.name, { [ROUTES.port]: database.port, [ROUTES.readPort]: database.readPort });
       return descriptor.version;
     },

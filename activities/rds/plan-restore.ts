@@ -3,7 +3,6 @@ import { BackupError } from '../../services/backup/client.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { findSpan, Keepers, Records, storeOf } from '../../services/rds/client.ts';
 import { type Database, RdsError } from '../../services/rds/contract.ts';
-import { primaryOf } from '../../services/rds/core/goals.ts';
 import { type Draft, momentOf, restoredDraft, sourceOf } from '../../services/rds/core/new-database.ts';
 import type { Restore } from '../../services/rds/work-contract.ts';
 import { beating } from '../beating.ts';
@@ -40,10 +39,9 @@ export function createPlanRestore(services: RdsServices) {
 
 /** Lets the source archive its newest log, so that the last seconds can be restored too. @returns why that failed */
 async function flush(services: RdsServices, source: Database): Promise<string | undefined> {
-  const keepers = new Keepers(services);
-  const keeper = (await keepers.of(source)).get(primaryOf(await keepers.instances(source))?.node ?? '');
-  if (!keeper) return 'it has no primary';
-  return await keeper.flushLog({ database: source.name }, { timeoutMs: FLUSH_MS_MAX }).then(
+  const primary = await new Keepers(services).primary(source);
+  if (!primary) return 'it has no primary';
+  return await primary.keeper.flushLog({ database: source.name }, { timeoutMs: FLUSH_MS_MAX }).then(
     () => undefined,
     (error) => `its newest log could not be archived: ${messageOf(error)}`,
   );

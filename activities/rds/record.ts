@@ -1,5 +1,5 @@
 /** The lock of a database, and its record from the beginning to the end. */
-import { hasCode } from '../../services/base/errors.ts';
+import { unless } from '../../services/base/errors.ts';
 import { isPortFree } from '../../services/base/listen-at.ts';
 import { Routes } from '../../services/dayu/client.ts';
 import { ensureSharedKey } from '../../services/nuwa/client.ts';
@@ -58,9 +58,7 @@ export function createRecordActivities(services: RdsServices) {
 
 async function assertNoOtherService({ dayuMaster }: RdsServices, name: string): Promise<void> {
   const application = applicationOf(name);
-  const found = await dayuMaster.application({ application }).catch((error) => {
-    if (!hasCode(error, 'UnknownApplication')) throw error;
-  });
+  const found = await dayuMaster.application({ application }).catch(unless('UnknownApplication'));
   if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))
     throw new RdsError('DatabaseExists', `the database would be the service ${application}, which is another one; choose another name`);
 }

@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type postgres from 'postgres';
 import { readJson, writeJson } from '../backup/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
-import { FeitianError, messageOf } from '../base/errors.ts';
+import { reasonOf } from '../base/errors.ts';
 import type { Logger } from '../base/log.ts';
 import type { UserIds } from '../base/run-program.ts';
 import { FILES, MANIFEST, takeBaseBackup } from './base-backup.ts';
@@ -321,7 +321,7 @@ export class Archiver {
 
   async #fails(what: Part, error: unknown): Promise<void> {
     if (this.#stopping.signal.aborted) return;
-    const message = error instanceof FeitianError ? error.reason : messageOf(error);
+    const message = reasonOf(error);
     const known = this.#problems.get(what);
     if (message !== known?.message) this.#options.log.error({ error, what }, 'archive.fails');
     this.#problems.set(what, { message, sinceMs: known?.sinceMs ?? Date.now(), ...(what === 'base' ? { isBase: true } : {}) });

@@ -1,7 +1,7 @@
 /** A store in a directory of Pangu. A file appears when it is closed, so it is always complete. */
 import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { hasCode } from '../base/errors.ts';
+import { hasCode, unless } from '../base/errors.ts';
 import type { PanguClient } from '../pangu/contract.ts';
 import type { BackupStore, ListedFile } from './contract.ts';
 import { BackupError } from './errors.ts';
@@ -59,9 +59,3 @@ export class PanguStore implements BackupStore {
     return posix.join(this.place, ...partsOfName(name));
   }
 }
-
-const unless =
-  (code: string) =>
-  (error: unknown): undefined => {
-    if (!hasCode(error, code)) throw error;
-  };

@@ -35,3 +35,15 @@ export function hasCode(error: unknown, ...codes: string[]): error is FeitianErr
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** The message without the code of a FeitianError. */
+export function reasonOf(error: unknown): string {
+  return error instanceof FeitianError ? error.reason : messageOf(error);
+}
+
+/** For `catch`: an error with this code gives undefined, and any other is thrown again. */
+export function unless(code: string): (error: unknown) => undefined {
+  return (error) => {
+    if (!hasCode(error, code)) throw error;
+  };
+}

@@ -9,6 +9,9 @@ import { applicationOf, majorVersion, RdsError } from './contract.ts';
 export const DISK_LEVELS = ['ok', 'warning', 'readOnly', 'closed'] as const;
 export type DiskLevel = (typeof DISK_LEVELS)[number];
 
+/** The last trial restore. */
+export const checkSchema = z.object({ atMs: z.number(), problem: z.string().optional() });
+
 export const instanceSchema = z.object({
   node: z.string(),
   /** Of the record, as far as it is applied. */
@@ -30,8 +33,8 @@ export const instanceSchema = z.object({
   disk: z.object({ usedBytes: z.number(), freeBytes: z.number(), level: z.enum(DISK_LEVELS) }).optional(),
   /** Replication slots whose log was removed, so that their clients can't continue. */
   lostSlots: z.array(z.string()).optional(),
-  /** Of the primary. `check`: the last trial restore. */
-  backups: archiveStatusSchema.extend({ check: z.object({ atMs: z.number(), problem: z.string().optional() }).optional() }).optional(),
+  /** Of the primary. */
+  backups: archiveStatusSchema.extend({ check: checkSchema.optional() }).optional(),
   /** The last segment of the log that the primary no longer has to archive. */
   archived: z.string().optional(),
 });

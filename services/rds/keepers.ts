@@ -2,6 +2,7 @@ import { childrenOf } from '../dayu/client.ts';
 import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contract.ts';
 import type { Database } from './contract.ts';
+import { primaryOf } from './core/goals.ts';
 import { type DatabaseInstance, KEEPER_SERVICE, keeperName, keeperService } from './keeper-contract.ts';
 
 /** A keeper answers from memory. */
@@ -29,11 +30,23 @@ export class Keepers {
 
   /** Of those that answer. Errors: PermissionDenied. */
   async instances(database: Pick<Database, 'id' | 'name'>): Promise<DatabaseInstance[]> {
-    const ask = (keeper: KeeperClient): Promise<DatabaseInstance | undefined> =>
-      keeper.status({ database: database.name }, { timeoutMs: STATUS_MS_MAX }).catch((error) => {
-        if (error?.code === 'PermissionDenied') throw error;
-        return undefined;
-      });
-    return (await Promise.all([...(await this.of(database)).values()].map(ask))).filter((each) => each !== undefined);
+    return await askAll(await this.of(database), database.name);
   }
+
+  /** Undefined unless exactly one says that it is the primary. Errors: PermissionDenied. */
+  async primary(database: Pick<Database, 'id' | 'name'>): Promise<{ instance: DatabaseInstance; keeper: KeeperClient } | undefined> {
+    const keepers = await this.of(database);
+    const instance = primaryOf(await askAll(keepers, database.name));
+    const keeper = instance && keepers.get(instance.node);
+    return keeper && { instance, keeper };
+  }
+}
+
+async function askAll(keepers: ReadonlyMap<string, KeeperClient>, database: string): Promise<DatabaseInstance[]> {
+  const ask = (keeper: KeeperClient): Promise<DatabaseInstance | undefined> =>
+    keeper.status({ database }, { timeoutMs: STATUS_MS_MAX }).catch((error) => {
+      if (error?.code === 'PermissionDenied') throw error;
+      return undefined;
+    });
+  return (await Promise.all([...keepers.values()].map(ask))).filter((each) => each !== undefined);
 }

@@ -1,5 +1,5 @@
 /** The records of databases in Nuwa. */
-import { hasCode } from '../base/errors.ts';
+import { hasCode, unless } from '../base/errors.ts';
 import { childrenOf } from '../dayu/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 import { DATABASES_PATH, type Database, databaseSchema, RdsError, REMOVED_PATH } from './contract.ts';
@@ -74,7 +74,5 @@ export class Records {
 
 /** Does nothing if there is no such node. */
 export async function deleteTree(nuwa: NuwaClient, path: string): Promise<void> {
-  await nuwa.delete(path, { recursive: true }).catch((error) => {
-    if (!hasCode(error, 'NoNode')) throw error;
-  });
+  await nuwa.delete(path, { recursive: true }).catch(unless('NoNode'));
 }

@@ -5,10 +5,9 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { databasePrograms } from '../../infra/setup/database-programs.ts';
-import { createCareRound } from '../../infra/temporal/care-for-databases.ts';
-import { silentLogger } from '../../services/base/log.ts';
-import { joinAsAdmin, type TestCluster } from '../helpers/cluster.ts';
+import type { TestCluster } from '../helpers/cluster.ts';
 import { Page } from '../helpers/page.ts';
+import { openCareRound } from '../services/rds/care-round.ts';
 import { commandsOf } from '../services/rds/commands.ts';
 import { until } from '../services/rds/machines.ts';
 import { query } from '../services/rds/writers.ts';
@@ -118,18 +117,12 @@ export const databasesPageSuite = (cluster: () => TestCluster) =>
       expect(await query(url, 'select name from auth_group order by id')).toEqual([{ name: 'before' }, { name: 'after' }]);
       await expect(query(capture, `select * from pg_logical_slot_get_changes('changes', null, null)`)).rejects.toThrow('does not exist');
 
-      const {
-        pangu,
-        temporal: client,
-        cluster: { info },
-      } = cluster();
-      const member = await joinAsAdmin(info, 'test');
-      const round = createCareRound({ ...member, pangu, client, log: silentLogger });
+      const { member, round } = await openCareRound(cluster());
       for (const minutes of [0, 9]) await round(Date.now() + minutes * 60_000);
       expect((await status('shop')).state).toBe('troubled');
       await round(Date.now() + 11 * 60_000);
       await member.leave();
-      await client.workflow.getHandle('rds-shop').result();
+      await cluster().temporal.workflow.getHandle('rds-shop').result();
       const { state, record } = await status('shop');
       expect([state, record.nodes.length, record.nodes.includes(lost)]).toEqual(['ready', 3, false]);
       await cluster().cluster.releaseNode(lost);

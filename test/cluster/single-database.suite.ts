@@ -6,12 +6,11 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import type { Address } from '../../infra/cli/ui/rds/address.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { postgresPrograms } from '../../infra/setup/postgres.ts';
-import { createCareRound } from '../../infra/temporal/care-for-databases.ts';
-import { silentLogger } from '../../services/base/log.ts';
 import { Records } from '../../services/rds/client.ts';
 import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
-import { joinAsAdmin, type TestCluster } from '../helpers/cluster.ts';
+import type { TestCluster } from '../helpers/cluster.ts';
 import { feitian } from '../infra/feitian.ts';
+import { openCareRound } from '../services/rds/care-round.ts';
 import { commandsOf } from '../services/rds/commands.ts';
 import { until } from '../services/rds/machines.ts';
 import { query, Writers } from '../services/rds/writers.ts';
@@ -116,20 +115,14 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       expect(await query(copy, 'select count(*)::int from precious')).toEqual([{ count: 1001 }]);
       await rds('remove', 'solo-restored');
 
-      const {
-        pangu,
-        temporal: client,
-        cluster: { info },
-      } = cluster();
-      const member = await joinAsAdmin(info, 'test');
-      const round = createCareRound({ ...member, pangu, client, log: silentLogger });
+      const { member, round } = await openCareRound(cluster());
       const records = new Records(member.nuwa);
       await round(Date.now() + REMOVED_KEEP_MS - 3_600_000);
       const removed = await records.removed();
       expect(removed).toHaveLength(2);
       await round(Date.now() + REMOVED_KEEP_MS + 1_000);
       expect(await records.removed()).toEqual([]);
-      await expect(pangu.stat(`/.rds/${removed[0]!.id}`)).rejects.toThrow('ENOENT');
+      await expect(cluster().pangu.stat(`/.rds/${removed[0]!.id}`)).rejects.toThrow('ENOENT');
       await member.leave();
     });
 

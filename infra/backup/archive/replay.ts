@@ -1,3 +1,7 @@
+/**
+ * A Postgres that replays the log over an unpacked base backup and then stops. It has no port, only a socket in a directory that only its user
+ * can enter. So it needs no password, and the cluster's password can be set through it.
+ */
 import { chown, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

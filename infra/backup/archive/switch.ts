@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises';
 import { MARKER, markerSchema } from '../../../services/archive/stored-series.ts';
 import { openStore, readJson, writeJson } from '../../../services/backup/client.ts';
-import { FeitianError, messageOf } from '../../../services/base/errors.ts';
+import { reasonOf } from '../../../services/base/errors.ts';
 import type { Layout } from '../../cluster/layout.ts';
 import { GRACE_MS } from '../../cluster/leftovers.ts';
 import type { StartedCluster } from '../../cluster/start.ts';
@@ -52,7 +52,7 @@ async function claim(clusterDir: string, directory: string): Promise<void> {
       throw new ClusterError('BadConfig', `it is the archive of the cluster in ${owner}; choose another directory`);
     await writeJson(store, MARKER, { clusterDir });
   } catch (cause) {
-    const why = cause instanceof FeitianError ? cause.reason : messageOf(cause);
+    const why = reasonOf(cause);
     throw new ClusterError('BadConfig', `${directory} cannot be used for the archive: ${why}`, { cause });
   }
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Application } from '../../../services/dayu/contract.ts';
-import { action, asTyped, print, printJson } from '../ui/action.ts';
+import { action, print, printJson, say } from '../ui/action.ts';
 import { type AppStatus, appStatus, appTable } from '../ui/app/app-view.ts';
 import { bindApp } from '../ui/app/bind-app.ts';
 import { changeDomains } from '../ui/app/change-domains.ts';
@@ -32,7 +32,6 @@ export function register(program: Command): void {
     .option('--user <name>', 'user name to record', userName())
     .answer(
       (directory: string | undefined, { name, user, dir }: VerbOptions & { name?: string; user: string }) => {
-        const say = (line: string): void => void process.stderr.write(`${asTyped(shownLines(line))}\n`);
         return pushApp({ directory: directory ?? '.', user, dir, say, ...(name === undefined ? {} : { name }) });
       },
       ({ address }) => address,

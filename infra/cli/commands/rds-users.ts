@@ -3,9 +3,10 @@ import { type Command, Option } from 'commander';
 import { Records } from '../../../services/rds/client.ts';
 import { ACCESSES } from '../../../services/rds/contract.ts';
 import { type Change, changeSchema } from '../../../services/rds/work-contract.ts';
+import { say } from '../ui/action.ts';
 import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
 import { type Address, addressOf, loginOf, passwordPath } from '../ui/rds/address.ts';
-import { runWork, say } from '../ui/rds/work.ts';
+import { runWork } from '../ui/rds/work.ts';
 import { renderTable } from '../ui/table.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 

@@ -13,11 +13,11 @@ import {
   upgradeSchema,
 } from '../../../services/rds/work-contract.ts';
 import { MOMENT_EXAMPLES, parseMoment } from '../../backup/archive/moment-text.ts';
-import { asTyped, UsageError } from '../ui/action.ts';
+import { asTyped, say, UsageError } from '../ui/action.ts';
 import { collect, positiveDuration, positiveSize, wholeNumber } from '../ui/arguments.ts';
 import { clusterIn, inCluster } from '../ui/cluster.ts';
 import { type Address, addressOf, loginOf, passwordsDirectory, routerHost } from '../ui/rds/address.ts';
-import { runWork, say } from '../ui/rds/work.ts';
+import { runWork } from '../ui/rds/work.ts';
 import { type Verb, type VerbOptions, verb } from '../ui/verb.ts';
 
 interface SizeOptions extends VerbOptions {

@@ -74,3 +74,6 @@ export function print(text: string): void {
 export function printJson(value: unknown): void {
   process.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
 }
+
+/** Writes progress or a remark to standard error. */
+export const say = (line: string): void => void process.stderr.write(`${asTyped(shownLines(line))}\n`);

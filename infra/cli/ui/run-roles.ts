@@ -1,3 +1,4 @@
+/** Runs roles in this process until a signal: opens its keys, starts the roles, serves its metrics, and stops everything in order. */
 import type { Logger } from '../../../services/base/log.ts';
 import type { RoleConfig, RunningRole } from '../../../services/base/role.ts';
 import { useProxy } from '../../../services/kuafu/client.ts';

@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, unless } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { CLOSED_PORTS_PATH, type ClosedPort, closedPortSchema, ROUTES_PATH, type RouterPorts, type Shares } from '../contract.ts';
 
@@ -67,10 +67,4 @@ export class Routes {
     // Another master may create it at the same moment, and is then the later one.
     if (!isThere) await this.#nuwa.create(path, value, { parents: true }).catch(unless('NodeExists'));
   }
-}
-
-function unless(code: string): (error: unknown) => undefined {
-  return (error) => {
-    if (!hasCode(error, code)) throw error;
-  };
 }

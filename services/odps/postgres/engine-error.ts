@@ -1,4 +1,4 @@
-import { FeitianError, messageOf } from '../../base/errors.ts';
+import { FeitianError, reasonOf } from '../../base/errors.ts';
 import type { SqlCode } from '../contract.ts';
 import type { EditedSql } from '../core/edited-sql.ts';
 import { PostgresError, SQL_STATES } from './postgres-error.ts';
@@ -38,7 +38,7 @@ const STATES_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
 /** Turns what the engine throws into what clients get. `original` and `edited`: the client's text, and what the engine got of it. */
 export function toPostgresError(error: unknown, original = '', edited?: EditedSql): PostgresError {
   if (error instanceof PostgresError) return error;
-  const text = error instanceof FeitianError ? error.reason : messageOf(error);
+  const text = reasonOf(error);
   const [message = '', ...more] = text.split(/\n\s*\n?(?=LINE \d+:|Did you mean|Candidate bindings|\s*Candidate functions|HINT:)/);
   const hints = more.filter((part) => !part.startsWith('LINE ')).map((part) => part.replace(/^HINT:\s*/, '').trim());
   if (error instanceof FeitianError && typeof error.details.hint === 'string') hints.push(error.details.hint);

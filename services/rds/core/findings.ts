@@ -1,6 +1,6 @@
 /** What is wrong with a database, for people, each with what to do. */
 import { formatBytes } from '../../base/units.ts';
-import type { Database } from '../contract.ts';
+import { applicationOf, type Database } from '../contract.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 import { LAG_BYTES_MAX, primaryOf } from './goals.ts';
 import { refusesWrites } from './postgres-settings.ts';
@@ -76,7 +76,7 @@ function ofNode(
   const logs = `see: feitian rds logs ${name} --node ${node}`;
   if (!own) {
     const move = primary && nodes.length > 1 ? `; if it is lost for good: feitian rds set ${name} --leave ${node}` : '';
-    return [{ problem: `${node} does not answer`, advice: `see: feitian dayu ps rds-${name}${move}` }];
+    return [{ problem: `${node} does not answer`, advice: `see: feitian dayu ps ${applicationOf(name)}${move}` }];
   }
   if (own.problem !== undefined) return [{ problem: `${node}: ${own.problem}`, advice: logs }];
   if (own.needsRestart) return [{ problem: `${node} runs with old parameters`, advice: `restart it: feitian rds restart ${name}` }];

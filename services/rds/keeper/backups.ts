@@ -4,18 +4,18 @@
  * A standby keeps each file of its log until the primary has archived it. If it takes over, it archives what is left, so a failover leaves no gap.
  */
 import { existsSync } from 'node:fs';
-import { z } from 'zod';
+import type { z } from 'zod';
 import { Archiver, answerRequests, isSegment, MARKER, placeOf } from '../../archive/client.ts';
 import type { ArchiveStatus } from '../../archive/contract.ts';
 import { readJson, writeJson } from '../../backup/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
-import { FeitianError, messageOf } from '../../base/errors.ts';
+import { messageOf, reasonOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import { findSpan } from '../backup-store.ts';
 import { type Database, RdsError } from '../contract.ts';
 import { DROP_LOG_FREE_BYTES } from '../core/disk-level.ts';
 import { settingsOf } from '../core/postgres-settings.ts';
-import type { DatabaseInstance } from '../keeper-contract.ts';
+import { checkSchema, type DatabaseInstance } from '../keeper-contract.ts';
 import { inEachDatabase, type Socket, urlOf } from './connect.ts';
 import { assertRoomForCopy } from './disk.ts';
 import type { Surroundings } from './engine.ts';
@@ -27,7 +27,6 @@ import { stateOf } from './postmaster-file.ts';
 export const REQUESTS = '../log-requests';
 
 const CHECK_FILE = 'check.json';
-const checkSchema = z.object({ atMs: z.number(), problem: z.string().optional() });
 const CHECK_EVERY_MS = { passed: 7 * 86_400_000, failed: 3_600_000 };
 /** Less than the time that Postgres's command waits for an answer. */
 const STANDBY_WAIT = { ms: 55_000, everyMs: 500 };
@@ -207,8 +206,6 @@ export const claimStore = (store: BackupStore, { id }: Database): Promise<void> 
 
 /** Whether a standby can drop a file. The primary archives in order. The history of a timeline is repeated in that of the next one. */
 const isCovered = (file: string, archived: string): boolean => !isSegment(file) || placeOf(file) <= placeOf(archived);
-
-const reasonOf = (error: unknown): string => (error instanceof FeitianError ? error.reason : messageOf(error));
 
 async function readAllTables(socket: Socket): Promise<void> {
   await inEachDatabase(socket, async (sql) => {

@@ -1,13 +1,12 @@
 /** The keeper of one instance. It does what the record says (core/duty.ts), and begins again when that changes or fails. */
 import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { FeitianError, messageOf } from '../../base/errors.ts';
+import { reasonOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { findSpan, storeOf } from '../backup-store.ts';
 import { type Database, RdsError } from '../contract.ts';
 import { type Duty, dutyOf } from '../core/duty.ts';
-import { primaryOf } from '../core/goals.ts';
 import { accessRules, settingsOf } from '../core/postgres-settings.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 import type { Keepers } from '../keepers.ts';
@@ -115,7 +114,7 @@ export class Keeper {
       } catch (error) {
         if (signal.aborted) continue;
         const isFirst = this.#problem === undefined;
-        this.#problem = error instanceof FeitianError ? error.reason : messageOf(error);
+        this.#problem = reasonOf(error);
         log.error({ problem: this.#problem }, 'instance.failed');
         if (duty.kind === 'upgrade') await this.#wait('notUpgraded', signal);
         else
@@ -204,7 +203,7 @@ export class Keeper {
   }
 
   async #primary(): Promise<DatabaseInstance | undefined> {
-    return primaryOf(await this.#options.keepers.instances(this.#database));
+    return (await this.#options.keepers.primary(this.#database))?.instance;
   }
 
   /** Another build may have other extensions, so an instance changes it only with an upgrade. */

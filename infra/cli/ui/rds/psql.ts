@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { VERSION_DEFAULT } from '../../../../services/rds/contract.ts';
 import { databasePrograms } from '../../../setup/database-programs.ts';
 import { onPath } from '../../../setup/on-path.ts';
+import { say } from '../action.ts';
 import type { Login } from './address.ts';
-import { say } from './work.ts';
 
 /** The password is in psql's environment, which only this user can read, and not on its command line. @returns its exit code */
 export async function runPsql({ database, host, user, password }: Login, port: number, args: readonly string[]): Promise<number> {

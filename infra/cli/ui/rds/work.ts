@@ -1,17 +1,14 @@
 import type { z } from 'zod';
 import { schemaProblems } from '../../../../services/base/problems.ts';
 import { type DatabaseProgress, type DatabaseResult, databaseWorkflowId } from '../../../../services/rds/work-contract.ts';
-import { asTyped, UsageError } from '../action.ts';
+import { say, UsageError } from '../action.ts';
 import { explainFailure } from '../failure.ts';
 import { followProgress } from '../follow-workflow.ts';
 import { untilInterrupted } from '../interrupt.ts';
-import { shownLines } from '../shown.ts';
 import { startWorkflow } from '../start-workflow.ts';
 import { webAddress, withTemporal } from '../temporal.ts';
 import { formatMs } from '../units.ts';
 import { userName } from '../user-name.ts';
-
-export const say = (line: string): void => void process.stderr.write(`${asTyped(shownLines(line))}\n`);
 
 /** The fields of documents, as the command line calls them. */
 const NAMES: Readonly<Record<string, string>> = { database: 'the name', memoryMiB: '--memory', diskBytes: '--disk', keepMs: '--keep' };
