@@ -64,7 +64,7 @@ export const rdsAlerts: AlertGroup = {
     },
     {
       name: 'DatabaseSlow',
-      expression: `${sum(rate(KEEPER_METRICS.slowStatements), 'database')} > 0.2`,
+      expression: `${sum(rate(KEEPER_METRICS.slowStatements, {}, '5m'), 'database')} > 0.2`,
       for: '10m',
       severity: 'warning',
       summary: 'The database {{ $labels.database }} has many slow statements',

@@ -70,6 +70,9 @@ export const upgradeSchema = z.strictObject({ ...common, version: majorVersion.o
 /** `force`: also if no last backup can be made. */
 export const removeSchema = z.strictObject({ ...common, force: z.boolean().default(false) });
 
+/** Any of the schemas above. */
+export type DocumentSchema<Document> = z.ZodType<Document>;
+
 /** Answer of the query `progress`. */
 export interface DatabaseProgress {
   database: string;

@@ -6,6 +6,7 @@ import { NUWA_METRICS } from '../../services/nuwa/metrics.ts';
 import { ODPS_METRICS } from '../../services/odps/metrics.ts';
 import { OSS_METRICS } from '../../services/oss/metrics.ts';
 import { PANGU_CHUNK_METRICS, PANGU_HEALING_METRICS, PANGU_MASTER_METRICS, PANGU_SCRUB_METRICS } from '../../services/pangu/metrics.ts';
+import { DATABASE_METRICS, KEEPER_METRICS } from '../../services/rds/metrics.ts';
 import { ROUTER_METRICS } from '../../services/router/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../../services/shennong/metrics.ts';
 import { ZHONGKUI_METRICS } from '../../services/zhongkui/metrics.ts';
@@ -26,6 +27,8 @@ const ALL = [
   PANGU_MASTER_METRICS,
   PANGU_HEALING_METRICS,
   PANGU_SCRUB_METRICS,
+  DATABASE_METRICS,
+  KEEPER_METRICS,
   ROUTER_METRICS,
   NODE_METRICS,
   SHENNONG_METRICS,

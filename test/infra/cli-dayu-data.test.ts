@@ -158,7 +158,7 @@ describe('feitian dayu volumes', () => {
         'volume  name  node    used by    size  files  last copy',
         'web/1   data  node-1  web       2 KiB      3  (time)',
         'web/2   data  node-2  (nobody)  2 KiB      3  (time)',
-        'web/3   data  node-1  web.2                   (none)',
+        'web/3   data  node-1  web.2                   (none yet)',
         'web/3 data is not copied now: StorageFailed: too large',
         '',
       ].join('\n'),

@@ -13,14 +13,13 @@ import {
   uuid4,
   workflowInfo,
 } from '@temporalio/workflow';
-import type { z } from 'zod';
 import type { Activities } from '../../activities/index.ts';
 import { codeBlock } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
 import { applicationOf, type Database, RdsError } from '../../services/rds/contract.ts';
 import type { Goal } from '../../services/rds/core/goals.ts';
-import type { DatabaseProgress, DatabaseResult, Needs } from '../../services/rds/work-contract.ts';
+import type { DatabaseProgress, DatabaseResult, DocumentSchema, Needs } from '../../services/rds/work-contract.ts';
 import { agentOf, describeOrderFailure } from '../dayu/node-orders.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
@@ -45,7 +44,7 @@ export const failure = (type: RdsError['code'], message: string): ApplicationFai
 
 /** Runs `work` with the lock of the document's database. `work` returns the summary. */
 export async function withDatabase<Document extends { database: string; user: string }>(
-  schema: z.ZodType<Document>,
+  schema: DocumentSchema<Document>,
   given: unknown,
   work: (run: DatabaseRun, document: Document) => Promise<string>,
 ): Promise<DatabaseResult> {
