@@ -1,10 +1,12 @@
 /** The lock of a database, and its record from the beginning to the end. */
+
 import { unless } from '../../services/base/errors.ts';
 import { isPortFree } from '../../services/base/listen-at.ts';
 import { Routes } from '../../services/dayu/client.ts';
 import { ensureSharedKey } from '../../services/nuwa/client.ts';
+import { GUESTS_PATH } from '../../services/nuwa/contract.ts';
 import { deleteTree, purgeDatabase, type RecordChange, Records, readKey } from '../../services/rds/client.ts';
-import { applicationOf, type Database, keyPath, lockPath, PATRONI_PATH, RdsError } from '../../services/rds/contract.ts';
+import { applicationOf, type Database, keyPath, lockPath, RdsError } from '../../services/rds/contract.ts';
 import { type Draft, takesPlaceOf } from '../../services/rds/core/new-database.ts';
 import { scopeOf } from '../../services/rds/core/patroni-settings.ts';
 import { candidatePorts } from '../../services/rds/core/service.ts';
@@ -44,7 +46,7 @@ export function createRecordActivities(services: RdsServices) {
 
     /** Deletes what Patroni knows of a version that no instance runs. */
     forgetDatabaseVersion: (version: Pick<Database, 'id' | 'version'>): Promise<void> =>
-      deleteTree(nuwa, `${PATRONI_PATH}/${scopeOf(version)}`),
+      deleteTree(nuwa, `${GUESTS_PATH}/${scopeOf(version)}`),
 
     /** After its instances are gone. `keepsBackups`: for 30 days. */
     async endDatabase({ database, keepsBackups }: { database: Database; keepsBackups: boolean }): Promise<void> {

@@ -52,7 +52,7 @@ export function createCareRound(care: Care): (nowMs: number) => Promise<void> {
   };
 
   return async (nowMs) => {
-    const databases = (await records.list()).filter(({ state }) => state !== 'creating');
+    const databases = (await records.list()).filter(({ state }) => state !== 'creating' && state !== 'removing');
     metrics.instances.reset();
     for (const { name, instances } of databases) metrics.instances.set({ database: name }, instances);
 

@@ -1,4 +1,4 @@
-import type { NuwaEvent, NuwaNode, ServiceInfo } from './contract.ts';
+import type { Acl, NuwaEvent, NuwaNode, ServiceInfo } from './contract.ts';
 
 /** Nuwa's client interface: sessions, operations, and locks, elections and similar recipes on top of them. */
 export interface CreateOptions {
@@ -12,6 +12,8 @@ export interface CreateOptions {
   sequential?: boolean;
   /** Create missing parents, with empty values. @default false */
   parents?: boolean;
+  /** What ZooKeeper clients may do with the node. @default everything */
+  acl?: Acl;
 }
 
 export interface NuwaSession {

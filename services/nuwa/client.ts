@@ -58,6 +58,7 @@ import { nextNumber } from './recipes/sequence.ts';
 
 export { ensureNode } from './client/ensure-node.ts';
 export { followService, type ServiceInstance } from './client/follow-service.ts';
+export { admitGuest } from './client/guests.ts';
 export { keepFollowing } from './client/keep-following.ts';
 export { nuwaResolver } from './client/resolver.ts';
 export { ensureSharedKey, readSharedKey } from './client/shared-key.ts';
@@ -166,9 +167,11 @@ class Client implements NuwaClient {
     assertPath(path);
     assertValue(value);
     assertOptions(options, CREATE);
-    const { ephemeral, sequential, parents, container, ttlMs } = options;
+    const { ephemeral, sequential, parents, container, ttlMs, acl } = options;
     const session = await this.#sessionFor(ephemeral);
-    return this.#seen(session.write((id) => this.#rpc.create({ ...id, path, value, ephemeral, sequential, parents, container, ttlMs })));
+    return this.#seen(
+      session.write((id) => this.#rpc.create({ ...id, path, value, ephemeral, sequential, parents, container, ttlMs, acl })),
+    );
   }
 
   async get(path: string, options: ReadOptions = {}): Promise<NuwaNode> {

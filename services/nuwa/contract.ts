@@ -122,6 +122,8 @@ export function parseServiceInfo(value: Uint8Array): RegisteredService {
 export const SERVICES_PATH = '/services';
 /** Paths with data of Feitian's own services. ZooKeeper clients, which have no Feitian keys, cannot access them (zookeeper/feitian-nodes.ts). */
 export const FEITIAN_PATHS = ['/dayu', '/fuxi', '/nodes', '/pangu', SERVICES_PATH, ZHONGKUI_PATH] as const;
+/** The nodes below this one are for ZooKeeper clients that Feitian itself runs. Their ACLs say who may use them (client/guests.ts). */
+export const GUESTS_PATH = '/dayu/guests';
 export const SESSION_TTL_MS_DEFAULT = 5_000;
 export const SESSION_TTL_MS_MIN = 100;
 export const SESSION_TTL_MS_MAX = 600_000;
@@ -151,6 +153,10 @@ const createOptions = {
   replace: z.boolean().optional(),
   container: z.boolean().optional(),
   ttlMs: z.number().int().positive().optional(),
+  acl: z
+    .array(z.object({ permissions: z.number().int(), scheme: z.string(), id: z.string() }))
+    .readonly()
+    .optional(),
 };
 const stale = z.boolean().optional();
 

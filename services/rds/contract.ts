@@ -36,8 +36,6 @@ export const REMOVED_PATH = `${RDS_PATH}/removed`;
 /** The key from which all passwords of a database are derived. */
 export const keyPath = (id: string): string => `${RDS_PATH}/keys/${id}`;
 export const lockPath = (name: string): string => `${RDS_PATH}/locks/${name}`;
-/** Patroni's nodes, which it reaches through the ZooKeeper port. */
-export const PATRONI_PATH = '/patroni';
 /** Directory in Pangu for backups, by id. */
 export const BACKUPS_DIRECTORY = '/.rds';
 
@@ -89,8 +87,11 @@ export const databaseSchema = backupsSchema.extend({
   name: z.string(),
   /** Grows with each change. A keeper reports the last one that it has applied. */
   revision: z.int(),
-  /** Only while it is `creating` may a keeper make new files. Unless it is `open`, only the administrator can connect. */
-  state: z.enum(['creating', 'open', 'closed']),
+  /**
+   * Only while it is `creating` may a keeper make new files. Unless it is `open`, only the administrator can connect. Once it is `removing`, its
+   * files may be gone, so it never opens again.
+   */
+  state: z.enum(['creating', 'open', 'closed', 'removing']),
   version: majorVersion,
   ...sizeFields,
   /** During a change, there may be more than `instances`. The first one makes the files of a new database. */

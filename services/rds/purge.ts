@@ -1,8 +1,8 @@
 import { childrenOf } from '../dayu/client.ts';
-import type { NuwaClient } from '../nuwa/contract.ts';
+import { GUESTS_PATH, type NuwaClient } from '../nuwa/contract.ts';
 import type { PanguClient } from '../pangu/contract.ts';
 import { storeOf } from './backup-store.ts';
-import { type Database, keyPath, PATRONI_PATH } from './contract.ts';
+import { type Database, keyPath } from './contract.ts';
 import { deleteTree, Records } from './records.ts';
 
 /** Deletes all that is left of a removed database. Its record goes last, so that this can be repeated. */
@@ -11,8 +11,8 @@ export async function purgeDatabase({ nuwa, pangu }: { nuwa: NuwaClient; pangu: 
   const names: string[] = [];
   for await (const { name } of store.list('')) names.push(name);
   for (const name of names) await store.remove(name);
-  for (const { path } of await childrenOf(nuwa, PATRONI_PATH))
-    if (path.startsWith(`${PATRONI_PATH}/${database.id}-`)) await deleteTree(nuwa, path);
+  for (const { path } of await childrenOf(nuwa, GUESTS_PATH))
+    if (path.startsWith(`${GUESTS_PATH}/${database.id}-`)) await deleteTree(nuwa, path);
   await deleteTree(nuwa, keyPath(database.id));
   await new Records(nuwa).forget(database);
 }

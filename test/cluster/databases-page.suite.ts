@@ -84,7 +84,7 @@ export const databasesPageSuite = (cluster: () => TestCluster) =>
     test("closes Patroni's nodes to other ZooKeeper clients", async () => {
       const { id } = (await status('shop')).record;
       const { python, packages } = await databasePrograms('this machine').patroni();
-      const program = `from kazoo.client import KazooClient as K; k = K('${cluster().cluster.info.nuwa.zookeeper[0]}'); k.start(); k.set('/patroni/${id}-18/config', b'{}')`;
+      const program = `from kazoo.client import KazooClient as K; k = K('${cluster().cluster.info.nuwa.zookeeper[0]}'); k.start(); k.set('/dayu/guests/${id}-18/config', b'{}')`;
       expect(spawnSync(python, ['-c', program], { env: { PYTHONPATH: packages }, encoding: 'utf8' }).stderr).toContain('NoAuthError');
     });
 

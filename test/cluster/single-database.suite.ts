@@ -113,10 +113,14 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       await rds('remove', 'solo-restored');
       expect(await rds('restore', 'solo-restored', '--to', 'latest')).toBe(copy);
       expect(await query(copy, 'select count(*)::int from precious')).toEqual([{ count: 1001 }]);
-      await rds('remove', 'solo-restored');
 
+      // As a removal leaves it that was terminated after the last backup.
       const { member, round } = await openCareRound(cluster());
       const records = new Records(member.nuwa);
+      await records.change('solo-restored', { state: 'removing' });
+      expect(await refused('restart', 'solo-restored')).toContain('finish it: feitian rds remove solo-restored');
+      expect(await rds('remove', 'solo-restored')).toContain('solo-restored is removed. Until');
+
       await round(Date.now() + REMOVED_KEEP_MS - 3_600_000);
       const removed = await records.removed();
       expect(removed).toHaveLength(2);
@@ -148,6 +152,8 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       await expect(query(reader, 'delete from imported')).rejects.toThrow('permission denied');
       expect(await refused('user', 'add', 'solo', 'report')).toContain('has the user report already');
       expect(await rds('psql', 'solo', '-At', '-c', 'select 1', '--user', 'report', '-c', 'select user')).toBe('1\nreport');
+      expect(await rds('psql', 'solo', '-U', 'report', '-Atc', 'select user')).toBe('report');
+      expect(await refused('psql', '-c', 'select 1', 'solo')).toContain('put the name of the database first');
       const again = await rds('user', 'password', 'solo', 'report');
       await expect(query(reader, 'select 1')).rejects.toThrow('password authentication failed');
       await answers(again);
@@ -179,11 +185,12 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       const isRefused = async (): Promise<boolean> =>
         String(await fill().catch(String)).includes('cannot execute INSERT in a read-only transaction');
       // The first refusal may end again, when a checkpoint has freed log.
-      await until(
-        'a refusal that lasts',
-        async () => (await isRefused()) && (await status('solo')).state === 'down' && (await isRefused()),
-      );
-      expect((await status('solo')).problems).toMatchObject([{ problem: expect.stringContaining('so it refuses writes') }]);
+      const { problems } = await until('a refusal that lasts', async () => {
+        if (!(await isRefused())) return false;
+        const found = await status('solo');
+        return found.state === 'down' && (await isRefused()) && found;
+      });
+      expect(problems).toMatchObject([{ problem: expect.stringContaining('so it refuses writes') }]);
       await query(url, 'begin read write; drop table filler; commit');
       await until('writes', () => query(url, 'insert into imported values (4)'));
     });

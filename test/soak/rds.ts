@@ -1,9 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { describeMoments } from '../../services/archive/moments.ts';
 import { seededRandom } from '../../services/base/random.ts';
 import { FAULTS, type FaultName, type Target, Victim } from '../services/rds/faults.ts';
-import { whyNoMachines } from '../services/rds/machines.ts';
+import { until, whyNoMachines } from '../services/rds/machines.ts';
 
 const FAULTS_MIN = 100;
 const GAP_MS_MAX = 30_000;
@@ -45,15 +46,14 @@ export async function run({
       if (gapMs > GAP_MS_MAX) slow.push(line);
       const [lost, late] = [await writers.lost(), writers.fromOldPrimaries()];
       if (lost.length + late.length > 0) throw new Error(`lost rows: ${lost.join(' ')}; rows of a second primary: ${late.join(' ')}`);
+      await assertNoGap(victim);
     }
     await writers.stop();
     const restored = (await machines.feitian('rds', 'restore', 'shop', '--to', 'latest', '--instances', '1')).trim();
     const lacking = await writers.lost(restored);
     if (lacking.length > 0) throw new Error(`the backups lack ${lacking.length} rows`);
-    const ranges = (await victim.status()).instances.find(({ backups }) => backups)?.backups?.moments?.length;
-    say(
-      `${writers.confirmed.length} rows confirmed, none lost; no writes for at most ${(longestMs / 1_000).toFixed(1)} s; ranges of moments in the backups: ${ranges}`,
-    );
+    await assertNoGap(victim);
+    say(`${writers.confirmed.length} rows confirmed, none lost; no writes for at most ${(longestMs / 1_000).toFixed(1)} s`);
     if (slow.length > 0) throw new Error(`writes were away for too long:\n${slow.join('\n')}`);
   } catch (error) {
     const file = join(tmpdir(), `feitian-soak-rds-${seed}.log`);
@@ -63,4 +63,12 @@ export async function run({
   } finally {
     await victim.stop();
   }
+}
+
+async function assertNoGap(victim: Victim): Promise<void> {
+  const moments = await until(
+    'the backups',
+    async () => (await victim.status()).instances.find(({ backups }) => backups)?.backups?.moments,
+  );
+  if (moments.length !== 1) throw new Error(`the backups have a gap: ${describeMoments(moments)}`);
 }

@@ -10,13 +10,14 @@ export function rdsRemove(document: unknown): Promise<DatabaseResult> {
     const { name, state, nodes } = run.database;
     const facts = await run.look();
     const wasOpen = state !== 'creating';
-    const problem = wasOpen ? await lastBackup(run, facts) : null;
+    const problem = wasOpen && state !== 'removing' ? await lastBackup(run, facts) : null;
     if (problem !== null && !force) {
       await run.change({ state: 'open' });
       const ways = `With --force it is removed anyway, and what its earlier backups lack is lost`;
       throw failure('BackupFailed', `${name} was not removed, because it has no last backup: ${problem}. ${ways}`);
     }
     await CancellationScope.nonCancellable(async () => {
+      if (wasOpen) await run.change({ state: 'removing' });
       await run.release([...new Set([...nodes, ...facts.placed])], facts);
       await long.endDatabase.executeWithOptions({ summary: 'free its name' }, [{ database: run.database, keepsBackups: wasOpen }]);
     });

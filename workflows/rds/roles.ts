@@ -5,6 +5,7 @@ import { type DatabaseRun, type Facts, failure, long } from './run.ts';
 export async function reopen(run: DatabaseRun): Promise<Facts> {
   const { name, state, upgrade, nextPrimary } = run.database;
   if (state === 'creating') throw failure('NotPossible', `the creation of ${name} was interrupted; remove it: feitian rds remove ${name}`);
+  if (state === 'removing') throw failure('NotPossible', `the removal of ${name} was interrupted; finish it: feitian rds remove ${name}`);
   const wasInterrupted = state === 'closed' || upgrade !== undefined;
   if (wasInterrupted || nextPrimary) await run.change({ state: 'open', upgrade: null, nextPrimary: null });
   const facts = await run.look();

@@ -1,7 +1,7 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { Records } from '../../../services/rds/client.ts';
 import { applicationOf } from '../../../services/rds/contract.ts';
-import { print, printJson } from '../ui/action.ts';
+import { print, printJson, UsageError } from '../ui/action.ts';
 import { wholeNumber } from '../ui/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
 import { leftLogs } from '../ui/dayu.ts';
@@ -65,11 +65,14 @@ export function register(program: Command): void {
     'feitian rds psql shop',
     "feitian rds psql shop -At -c 'select now()'",
   )
-    .option('--user <name>', 'the user; postgres is the superuser (default: the owner)')
+    .option('-U, --user <name>', 'the user; postgres is the superuser (default: the owner)')
+    // psql would log in with the password of the owner.
+    .addOption(new Option('--username <name>').hideHelp())
     .option('--read', 'connect to a standby')
     .allowUnknownOption()
-    .answer(async (name: string, args: string[], { dir, user, read }: LoginOptions) => {
-      const login = await inCluster(dir, (member) => loginOf(member, name, user));
+    .answer(async (name: string, args: string[], { dir, user, username, read }: LoginOptions & { username?: string }) => {
+      if (name.startsWith('-')) throw new UsageError(`put the name of the database first: feitian rds psql NAME ${name} …`);
+      const login = await inCluster(dir, (member) => loginOf(member, name, user ?? username));
       const port = read ? login.database.readPort : login.database.port;
       process.exitCode = await runPsql(login, port, args);
     });

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import type { Acl } from '../contract.ts';
 import { NO_BYTES } from '../core/tree/bytes.ts';
 import type { Change, Check, Done, Refused } from '../core/tree/command.ts';
@@ -97,12 +96,6 @@ function expandAuth(acl: Acl, identities: readonly string[]): Acl {
       return { permissions: entry.permissions, scheme: identity.slice(0, at), id: identity.slice(at + 1) };
     });
   });
-}
-
-/** `user:password` becomes `digest:user:base64(sha1(user:password))` (`DigestAuthenticationProvider`). */
-export function digestIdentity(auth: Buffer): string {
-  const text = auth.toString('utf8');
-  return `digest:${text.slice(0, Math.max(0, text.indexOf(':')))}:${createHash('sha1').update(auth).digest('base64')}`;
 }
 
 /** Decodes the operations of a transaction (`multi`). */

@@ -1,8 +1,9 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Change, Check, Command, Reply } from '../core/tree/command.ts';
+import { digestOf } from '../digest.ts';
 import type { Worker } from '../shares.ts';
-import { type ChangeRequest, digestIdentity, readChange, readMulti, writeMultiDone, writeMultiRefused } from './changes.ts';
+import { type ChangeRequest, readChange, readMulti, writeMultiDone, writeMultiRefused } from './changes.ts';
 import { type ConnectRequest, isUserAndPassword, newSessionHex, type OpenedSession, readConnect, writeConnected } from './connecting.ts';
 import type { DoorShared } from './door.ts';
 import { REQUEST_OVERHEAD_BYTES } from './flow.ts';
@@ -273,7 +274,7 @@ export class Connection implements Notified, Worker {
     const scheme = reader.string();
     const auth = reader.buffer();
     if (scheme === 'digest' && isUserAndPassword(auth) && this.identities.length <= IDENTITIES_MAX) {
-      this.identities = [...this.identities, digestIdentity(auth)];
+      this.identities = [...this.identities, `digest:${digestOf(auth)}`];
       return this.#answered(() => this.#reply(XIDS.auth, ERRORS.ok));
     }
     if (scheme === 'world') return this.#answered(() => this.#reply(XIDS.auth, ERRORS.ok));

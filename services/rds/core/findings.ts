@@ -18,6 +18,10 @@ export function findingsOf(database: Database, instances: readonly DatabaseInsta
     return [
       { problem: 'its creation was interrupted', advice: `remove it, and begin again: feitian rds remove ${name}`, stopsWrites: true },
     ];
+  if (!isBusy && state === 'removing') {
+    const advice = `finish it: feitian rds remove ${name}. Afterwards it can be restored from its backups`;
+    return [{ problem: 'its removal was interrupted, and its files may be gone', advice, stopsWrites: true }];
+  }
   if (!isBusy && (state === 'closed' || upgrade)) {
     const problem = `its ${upgrade ? 'upgrade' : 'removal'} was interrupted, and clients can't use it`;
     return [{ problem, advice: `open it again: feitian rds restart ${name}`, stopsWrites: true }];

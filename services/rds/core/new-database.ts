@@ -39,9 +39,11 @@ export function restoredDraft({ from: _, to, ...given }: Restore, source: Databa
 
 export const momentOf = (to: Restore['to']): number | 'latest' => (to === 'latest' ? to : Date.parse(to));
 
-/** One name may have stood for several databases. The source is the newest one that existed at the moment. Errors: UnknownDatabase. */
+/** One name may have stood for several databases. The source is the newest one that existed at the moment, and was ever open. Errors: UnknownDatabase. */
 export function sourceOf(all: readonly Database[], from: string, moment: number | 'latest'): Database {
-  const named = all.filter(({ name, id }) => name === from || id === from).sort((a, b) => a.createdAtMs - b.createdAtMs);
+  const named = all
+    .filter(({ name, id, state }) => state !== 'creating' && (name === from || id === from))
+    .sort((a, b) => a.createdAtMs - b.createdAtMs);
   const found = named.findLast(({ createdAtMs }) => moment === 'latest' || createdAtMs <= moment) ?? named[0];
   if (!found) throw new RdsError('UnknownDatabase', `there is no database ${from}, and no backup of one; see: feitian rds ls`);
   return found;

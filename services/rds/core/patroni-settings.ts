@@ -1,5 +1,5 @@
 /** What Patroni is told: the settings that all instances share in Nuwa, and the file of one instance. */
-import { ADMIN, type Database, PATRONI_PATH } from '../contract.ts';
+import { ADMIN, type Database } from '../contract.ts';
 import { REPLICATOR, settingsOf } from './postgres-settings.ts';
 
 /** Patroni puts these on the command line of Postgres, and takes them only from its shared settings. */
@@ -41,7 +41,8 @@ export interface PatroniPlace {
   /** `host:port` of Postgres and of Patroni's own interface: where they listen, and where other nodes reach them. */
   postgres: { listen: string; connect_address: string };
   api: { listen: string; connect_address: string };
-  zookeeper: readonly string[];
+  /** `login`: `user:password`. */
+  zookeeper: { hosts: readonly string[]; path: string; login: string };
   bin: string;
   dataDir: string;
   /** Paths for the keeper's settings, its access rules, the socket, and a file in which Patroni keeps passwords. */
@@ -52,20 +53,19 @@ export interface PatroniPlace {
 
 export function patroniFile(database: Database, place: PatroniPlace): object {
   const { node, files, passwords } = place;
-  const scope = scopeOf(database);
   // The keeper makes the first files. Patroni must never begin an empty database in the place of a lost one.
   const bootstrap = { dcs: sharedSettings(database), method: 'never', never: { command: 'false' } };
   return {
     name: node,
-    namespace: PATRONI_PATH,
-    scope,
+    namespace: place.zookeeper.path,
+    scope: scopeOf(database),
     log: {
       deduplicate_heartbeat_logs: true,
       format: '%(asctime)s patroni %(levelname)s: %(message)s',
       loggers: { 'patroni.postgresql.connection': 'WARNING' },
     },
     restapi: { ...place.api, authentication: { username: 'patroni', password: passwords.patroni } },
-    zookeeper: { hosts: place.zookeeper, auth_data: { digest: `${scope}:${passwords.patroni}` }, set_acls: { own: ['ALL'] } },
+    zookeeper: { hosts: place.zookeeper.hosts, auth_data: { digest: place.zookeeper.login }, set_acls: { own: ['ALL'] } },
     ...(place.hasData ? { bootstrap } : {}),
     postgresql: {
       ...place.postgres,

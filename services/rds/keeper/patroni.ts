@@ -1,10 +1,12 @@
 /** Patroni runs Postgres, chooses the synchronous standby and fails over. The keeper starts it and talks to its HTTP interface. */
+
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../base/errors.ts';
-import { ensureNode } from '../../nuwa/client.ts';
-import { ADMIN, type Database, PATRONI_PATH, RdsError } from '../contract.ts';
+import { admitGuest } from '../../nuwa/client.ts';
+import { GUESTS_PATH } from '../../nuwa/contract.ts';
+import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { type PatroniPlace, patroniFile, scopeOf, sharedSettings } from '../core/patroni-settings.ts';
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf } from '../passwords.ts';
@@ -26,12 +28,13 @@ if __name__ == '__main__':
     main()
 `;
 const FILE = 'patroni.yml';
+const PATRONI = 'feitian_patroni';
 
 export async function startPatroni(surroundings: Surroundings, database: Database, bin: string): Promise<Engine> {
   const { home, node, nuwa, programs } = surroundings;
   const { python, packages } = await programs.patroni();
   const place = await placeOf(surroundings, database, bin);
-  await ensureNode(nuwa, PATRONI_PATH);
+  await admitGuest(nuwa, scopeOf(database), place.zookeeper.login);
   await writeOwn(home, 'launch.py', LAUNCHER);
   let file = JSON.stringify(patroniFile(database, place));
   await writeOwn(home, FILE, file);
@@ -40,7 +43,7 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
   const over = new AbortController();
   let successor: string | undefined;
   const followSuccessor = async (): Promise<void> => {
-    for await (const news of nuwa.follow(`${PATRONI_PATH}/${scopeOf(database)}/sync`, { signal: over.signal })) {
+    for await (const news of nuwa.follow(`${GUESTS_PATH}/${scopeOf(database)}/sync`, { signal: over.signal })) {
       const value = news.kind === 'snapshot' ? news.nodes[0]?.value : news.event.value;
       const { leader, sync_standby } = JSON.parse(Buffer.from(value ?? []).toString() || '{}') as {
         leader?: string;
@@ -91,7 +94,7 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
     },
     kill: () => child.signal('SIGKILL'),
     async resign() {
-      const path = `${PATRONI_PATH}/${scopeOf(database)}/leader`;
+      const path = `${GUESTS_PATH}/${scopeOf(database)}/leader`;
       try {
         const { value, createRevision } = await nuwa.get(path);
         if (Buffer.from(value).toString() === node)
@@ -113,12 +116,12 @@ async function placeOf({ home, node, host, ports, key, zookeeper }: Surroundings
     node,
     postgres: at(ports.postgres),
     api: at(ports.patroni),
-    zookeeper: await zookeeper(),
+    zookeeper: { hosts: await zookeeper(), path: GUESTS_PATH, login: `${scopeOf(database)}:${password(PATRONI)}` },
     bin,
     dataDir: home.at(database.version),
     // Relative, because the path of the home changes, and Patroni may start Postgres with the file that it wrote last time.
     files: { settings: `../${SETTINGS_FILE}`, rules: home.at(RULES_FILE), sockets: home.sockets, passwords: home.at('pgpass') },
-    passwords: { admin: password(ADMIN), replicator: password(REPLICATOR), patroni: password('feitian_patroni') },
+    passwords: { admin: password(ADMIN), replicator: password(REPLICATOR), patroni: password(PATRONI) },
     hasData: await hasData(home, database.version),
   };
 }

@@ -51,7 +51,7 @@ export async function allStatuses(member: Membership, dir: string): Promise<Data
 }
 
 async function portProblems({ nuwa }: Membership, { name, state }: Database): Promise<Finding[]> {
-  if (state === 'creating') return [];
+  if (state !== 'open') return [];
   const routes = new Routes(nuwa);
   if (Object.keys(await routes.ports(applicationOf(name))).length === 0)
     return [{ problem: 'its service was removed', advice: `start it again: feitian rds restart ${name}`, stopsWrites: true }];

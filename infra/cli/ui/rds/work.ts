@@ -47,6 +47,10 @@ export async function runWork<Schema extends z.ZodType<{ database: string }>>(
     }
     return await handle.result().catch((cause) => {
       const { type, message } = explainFailure(cause);
+      if (type === 'TerminatedFailure')
+        throw new Error(`the workflow ${workflowId} was terminated before its end; see what it has left: feitian rds status ${name}`, {
+          cause,
+        });
       throw new Error(`${type}: ${message}`, { cause });
     });
   });

@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { FEITIAN_PATHS, type NuwaClient } from '../../../../services/nuwa/contract.ts';
+import { admitGuest } from '../../../../services/nuwa/client.ts';
+import { FEITIAN_PATHS, GUESTS_PATH, type NuwaClient } from '../../../../services/nuwa/contract.ts';
 import { startZookeeperDoor } from '../../../../services/nuwa/zookeeper/door.ts';
 import { isFeitians } from '../../../../services/nuwa/zookeeper/feitian-nodes.ts';
-import { ERRORS, EVENTS, OPS } from '../../../../services/nuwa/zookeeper/protocol.ts';
+import { ERRORS, EVENTS, OPS, XIDS } from '../../../../services/nuwa/zookeeper/protocol.ts';
 import type { Writer } from '../../../../services/nuwa/zookeeper/wire.ts';
 import { filesBelow } from '../../../helpers/source-files.ts';
 import { Harness } from '../harness.ts';
@@ -85,6 +86,32 @@ describe('what Feitian keeps in the tree', () => {
       { type: EVENTS.created, path: '/books' },
       { type: EVENTS.created, path: '/last' },
     ]);
+  });
+
+  test("a guest's node opens only to its login, and no ZooKeeper client can add or delete one", async () => {
+    const [own, beside] = [`${GUESTS_PATH}/shop-18`, `${GUESTS_PATH}/shop-19`];
+    expect((await zk.create(beside, 'early')).error).toBe(ERRORS.noNode);
+    await admitGuest(nuwa, 'shop-18', 'shop:secret');
+    const logIn = (login: string) =>
+      zk.request(
+        OPS.auth,
+        (writer) => {
+          writer.int(0);
+          writer.string('digest');
+          writer.buffer(Buffer.from(login));
+        },
+        XIDS.auth,
+      );
+    await logIn('shop:guess');
+    expect([(await zk.get(own)).error, (await zk.create(`${own}/config`, 'x')).error]).toEqual([ERRORS.noAuth, ERRORS.noAuth]);
+
+    await logIn('shop:secret');
+    const deleted = await zk.request(OPS.delete, (writer) => {
+      writer.string(own);
+      writer.int(-1);
+    });
+    for (const { error } of [deleted, await zk.create(beside, 'x'), await zk.get(GUESTS_PATH)]) expect(error).toBe(ERRORS.noAuth);
+    expect((await zk.create(`${own}/config`, 'x')).error).toBe(ERRORS.ok);
   });
 
   test('are names that begin so and no others', async () => {

@@ -68,6 +68,7 @@ describe('findings', () => {
   test('call a closed database interrupted only when no workflow runs', () => {
     expect(findingsOf(shop({ state: 'closed' }), WHOLE, true)).toEqual([]);
     expect(findingsOf(shop({ state: 'closed' }), WHOLE, false)).toMatchObject([{ advice: 'open it again: feitian rds restart shop' }]);
+    expect(findingsOf(shop({ state: 'removing' }), [], false)).toMatchObject([{ advice: expect.stringContaining('rds remove shop') }]);
   });
 });
 
