@@ -5,7 +5,7 @@
  * While the archive can't be written, Postgres keeps its log and tries again, so its disk fills. The archiver says so in its status at once. When the disk is
  * nearly full it lets Postgres drop log that was never stored: a hole in the archive is better than a database that stops. It then begins a new series.
  */
-import { readdir, statfs } from 'node:fs/promises';
+import { readdir, readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type postgres from 'postgres';
@@ -18,7 +18,7 @@ import { FILES, MANIFEST, takeBaseBackup } from './base-backup.ts';
 import { connectForBackup } from './connect.ts';
 import { ArchiveError, type ArchiveStatus } from './contract.ts';
 import { readDatabaseFacts } from './database-facts.ts';
-import { SEGMENT_BYTES } from './log-names.ts';
+import { isSegment, SEGMENT_BYTES } from './log-names.ts';
 import { expired, joined, spansOf } from './moments.ts';
 import { type QuietSince, quietSince } from './quiet.ts';
 import { answerRequests } from './requests.ts';
@@ -38,7 +38,7 @@ import {
   storeLogFile,
   writeSeries,
 } from './stored-series.ts';
-import { isHistory } from './timelines.ts';
+import { following, isHistory, parseHistory } from './timelines.ts';
 
 export interface ArchiverOptions {
   cluster: string;
@@ -162,12 +162,24 @@ export class Archiver {
     if (known && !this.#hasHole) {
       // Postgres asks again when it missed the answer.
       if (await isSameLogFile(store, known, path)) return;
+      if (this.#options.followsTimelines && (await this.#isAbandoned(file, series))) return;
       log.warn({ file, series: series.id }, 'archive.other_bytes');
     }
     if (known || this.#hasHole) series = await this.#begin();
     series.log.set(file, await storeLogFile(store, series.id, file, path));
     if (isHistory(file)) series.history = await readHistory(store, series);
     for (const look of [...this.#onStored]) look();
+  }
+
+  /**
+   * A standby can have the beginning of a segment that a cut-off primary has filled and archived. No restore reads either copy. Postgres's own history counts,
+   * because the archive may not have the newest one yet.
+   */
+  async #isAbandoned(file: string, { segmentBytes }: Series): Promise<boolean> {
+    const directory = join(this.#options.dataDir, 'pg_wal');
+    const newest = (await readdir(directory)).filter(isHistory).sort().at(-1);
+    if (!isSegment(file) || newest === undefined) return false;
+    return following(parseHistory(newest, await readFile(join(directory, newest), 'utf8'), segmentBytes), file) !== file;
   }
 
   /** Returns the series that is being written. Fails when the archive or the database cannot be reached; the next file tries again. */

@@ -50,6 +50,7 @@ export class InstanceBackups {
   readonly #stopping = new AbortController();
   readonly #answering: Promise<void>;
   #archiver: Archiver | undefined;
+  #firstFlush: Promise<void> | undefined;
   #status: ArchiveStatus = {};
   /** Null: there has been none. Undefined: not read yet. */
   #check: z.output<typeof checkSchema> | null | undefined;
@@ -75,7 +76,10 @@ export class InstanceBackups {
   /** Call this after each look at Postgres. */
   follow(isStandby: boolean): void {
     if (isStandby) return void this.#stopArchiver();
-    this.#ensureArchiver();
+    // Postgres counts its minute from its promotion. With one failover after the other, it would never close a file of its log.
+    this.#firstFlush ??= this.#ensureArchiver()
+      .flush()
+      .catch((error) => this.#options.surroundings.log.info({ error: messageOf(error) }, 'archive.not_flushed'));
     const check = this.#check;
     const isDue = !check || Date.now() - check.atMs > CHECK_EVERY_MS[check.problem === undefined ? 'passed' : 'failed'];
     if (isDue && this.#status.moments?.length && !this.#status.problem)
@@ -166,7 +170,7 @@ export class InstanceBackups {
 
   async #stopArchiver(): Promise<void> {
     const archiver = this.#archiver;
-    this.#archiver = this.#check = undefined;
+    this.#archiver = this.#firstFlush = this.#check = undefined;
     this.#status = {};
     await archiver?.stop();
   }

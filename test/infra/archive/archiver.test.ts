@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
@@ -10,9 +10,11 @@ import { restoreMoment } from '../../../infra/backup/archive/restore.ts';
 import { writeArchiveSettings } from '../../../infra/backup/archive/settings.ts';
 import { readArchiveStatus } from '../../../infra/backup/archive/status.ts';
 import type { ArchiverOptions } from '../../../services/archive/archiver.ts';
+import { Archiver } from '../../../services/archive/archiver.ts';
 import { isSegment, nextSegment, SEGMENT_BYTES } from '../../../services/archive/log-names.ts';
 import { prefixOf, readSeries, stampOf } from '../../../services/archive/stored-series.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
+import { silentLogger } from '../../../services/base/log.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { ArchivedDatabase } from './archived-database.ts';
 
@@ -163,6 +165,22 @@ test('a file of the archive is never replaced by one of the same name with other
   await eventually(() => expect(database.series).not.toBe(series.id));
   await database.archivedTo(writtenMs);
   expect(await readFile(join(database.backups, name))).toEqual(gzipSync('of another server'));
+});
+
+test('with standbys, other bytes in a segment of an abandoned timeline begin no new series', async () => {
+  const { store } = database;
+  const dataDir: string = (await database.sql`show data_directory`)[0]!.data_directory;
+  const before = await readSeries(store);
+  const { cluster, log } = before.at(-1)!;
+  const last = [...log.keys()].filter(isSegment).sort().at(-1)!;
+  const [history, copy] = [join(dataDir, 'pg_wal/00000002.history'), join(database.backups, 'copy')];
+  await writeFile(history, `1\t0/${last.slice(-2)}000100\tno recovery target specified\n`);
+  await writeFile(copy, 'only its beginning');
+  const options = { cluster, databaseUrl: database.url, dataDir, store, runAs: undefined, log: silentLogger };
+  const promoted = new Archiver({ ...options, keepMs: () => 1e9, followsTimelines: true, onStatus: () => {} });
+  expect(await promoted.take(last, copy)).toBe('ok');
+  await Promise.all([promoted.stop(), rm(history), rm(copy)]);
+  expect((await readSeries(store)).map(({ id }) => id)).toEqual(before.map(({ id }) => id));
 });
 
 test('log that cannot be stored is dropped when the disk of Postgres is nearly full, and a new series begins', async () => {
