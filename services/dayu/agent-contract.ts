@@ -14,12 +14,20 @@ export interface DayuAgent {
   /** Stops all instances of the application, if there are any. */
   remove(application: string, control: DayuControl): Promise<void>;
   /** Resolves when all instances of the application have been healthy for `ms`. @throws DayuError Unhealthy as soon as one is not */
-  observe(application: string, control: DayuControl & { ms: number }): Promise<Instance[]>;
+  observe(application: string, control: DayuControl & ObserveOptions): Promise<Instance[]>;
 }
 
 export interface DeployOptions {
   healthyWithinMs: number;
   startedBeforeMs?: number;
+  /** Ask the new instances for a page: `path`, or else `/`. */
+  page?: { path?: string | undefined };
+}
+
+export interface ObserveOptions {
+  ms: number;
+  /** How long ago the rollout began. If given, the answers to the routers' requests are judged too. */
+  rolloutMs?: number;
 }
 
 export interface DayuControl {

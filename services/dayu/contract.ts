@@ -81,6 +81,7 @@ export const domainSchema = z
 export const digestSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 in hex');
 const milliseconds = (defaultMs: number) => z.int().min(1).max(3_600_000).default(defaultMs);
 
+export const healthPath = z.string().regex(/^(none|\/[!-~]*)$/, 'must be a path such as /healthz, or "none"');
 const httpSchema = z.strictObject({ port: z.string(), path: z.string().startsWith('/').default('/') });
 
 /** The health check of an instance. At most one of `http`, `tcp` and `command`. Without any, an instance is healthy while it is running. */
@@ -97,6 +98,8 @@ export const healthSchema = z.strictObject({
   failuresMax: z.int().min(1).max(100).default(2),
   /** A process that has been healthy, and then passes no check for this long, is killed and started again. @default never */
   killAfterMs: z.int().min(1).max(3_600_000).optional(),
+  /** Rollouts judge neither its page `/` nor its answers to the routers. */
+  ignoreAnswers: z.literal(true).optional(),
 });
 
 /** Numbers of instances, by role. */
@@ -315,6 +318,8 @@ export const rolloutSchema = z.strictObject({
       healthyWithinMs: milliseconds(30_000),
       /** After each wave, all its instances must stay healthy for this long. */
       bakeMs: z.int().min(0).max(86_400_000).default(10_000),
+      /** A path that new instances must answer with 200 to 299. `none`: no answers are judged. Default: `/` must not answer 5xx. */
+      health: healthPath.optional(),
     })
     .prefault({}),
   /**
@@ -529,15 +534,22 @@ export const instanceSchema = z.object({
   processorSeconds: z.number().optional(),
   /** The problem, if any, with the end of the log. */
   message: z.string().optional(),
+  /** After a gate: how it has answered the routers' requests. */
+  answers: z.string().optional(),
 });
 export type Instance = z.output<typeof instanceSchema>;
+
+/** The bytes of a log up to `end`, from the mark before, were written by these versions, the last of them at `atMs`. Without `atMs`, neither is known. */
+export const logMarkSchema = z.object({ end: z.int(), atMs: z.number().optional(), versions: z.array(z.string()) });
+export type LogMark = z.output<typeof logMarkSchema>;
 
 /** Requests from users to an agent, over Kuafu. Workflows use activities on the task queue of the node instead (`DayuAgent`). */
 export const dayuAgentService = defineService(DAYU_AGENT_SERVICE, {
   errors: DayuError,
   methods: {
     instances: idempotentMethod({
-      response: z.object({ instances: z.array(instanceSchema) }),
+      /** `applications`: those that the agent knows it should run. */
+      response: z.object({ instances: z.array(instanceSchema), applications: z.array(z.string()).optional() }),
       access: { operation: 'read', on: wholeOf('dayu') },
     }),
     /** Runs a command in the directory and with the environment of an instance. Errors: UnknownApplication, StartFailed. */
@@ -564,8 +576,9 @@ export const dayuAgentService = defineService(DAYU_AGENT_SERVICE, {
         role: z.string(),
         offset: z.int().min(0),
         length: z.int().min(1).max(4_194_304),
+        withMarks: z.boolean().optional(),
       }),
-      response: z.object({ totalBytes: z.int() }),
+      response: z.object({ totalBytes: z.int(), marks: z.array(logMarkSchema).optional() }),
       replyAttachment: true,
       access: { operation: 'read', on: ofApplication },
     }),

@@ -14,6 +14,7 @@ import { choose } from './core/choose.ts';
 import { requestHeaders } from './core/headers.ts';
 import { targetOf } from './core/host.ts';
 import { forConnections, isReplaced } from './core/primary.ts';
+import { RecentAnswers } from './core/recent-answers.ts';
 import type { Instance, Service, Services } from './core/services.ts';
 import { cut, forward } from './forward.ts';
 import { Frozen, type Waiting } from './frozen.ts';
@@ -51,11 +52,12 @@ interface Delivery {
   send(instance: Instance, waiting: Set<Waiting> | undefined): Promise<Failure | undefined>;
   /** Whether another instance can get it after this failure. */
   mayRepeat(failure: { sent: boolean }): boolean;
-  /** Of the last instance that got the request. */
-  version?: string;
+  /** The last one that got the request. */
+  instance?: Instance;
 }
 
 export class Router {
+  readonly answers = new RecentAnswers();
   readonly #services: Services;
   readonly #log: Logger;
   readonly #waitMs: number;
@@ -82,6 +84,7 @@ export class Router {
   /** Call this after instances came or left, or another one has become the primary. */
   changed(): void {
     void this.#pools.load();
+    this.answers.follow(this.#services.instances(), performance.now());
     this.#pools.keepOnly(this.#services.instances());
     this.#frozen.look(this.#services.instances(), (instance) => (this.#services.find([instance])?.instances.size ?? 0) > 0);
     this.#changes.emit('change');
@@ -120,7 +123,9 @@ export class Router {
     if (problem && !response.destroyed) answerProblem(response, problem);
     body?.release();
     this.#count(service, delivery, response.writableEnded ? response.statusCode : undefined);
-    if (service) this.#metrics.requestSeconds.observe(labelsOf(service), (performance.now() - startedMs) / 1_000);
+    const ms = performance.now() - startedMs;
+    if (service) this.#metrics.requestSeconds.observe(labelsOf(service), ms / 1_000);
+    if (delivery.instance && response.writableEnded) this.answers.note(delivery.instance, response.statusCode, ms);
   }
 
   async #upgrade({ request, socket, head }: Upgrade): Promise<void> {
@@ -193,7 +198,7 @@ export class Router {
         continue;
       }
       if (tried.size > 0) this.#metrics.retries.inc(labelsOf(service));
-      delivery.version = instance.version;
+      delivery.instance = instance;
       instance.lastRequest = ++this.#requests;
       instance.underWay++;
       const failure = await send(instance, mayMove ? this.#frozen.waitingFor(instance) : undefined);
@@ -215,9 +220,9 @@ export class Router {
     return undefined;
   }
 
-  #count(service: Service | undefined, { version = '' }: Delivery, status: number | undefined): void {
+  #count(service: Service | undefined, { instance }: Delivery, status: number | undefined): void {
     const { application = '', role = '' } = service ?? {};
-    this.#metrics.requests.inc({ application, service: role, version, status: statusClass(status) });
+    this.#metrics.requests.inc({ application, service: role, version: instance?.version ?? '', status: statusClass(status) });
   }
 }
 

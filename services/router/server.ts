@@ -5,6 +5,7 @@ import { connectNuwa } from '../nuwa/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 import { followRoutes } from './background/follow-routes.ts';
 import { followServices } from './background/follow-services.ts';
+import { reportAnswers } from './background/report-answers.ts';
 import { reportClosedPort } from './background/report-closed-port.ts';
 import { reportLoad } from './background/report-load.ts';
 import { reportRequests } from './background/report-requests.ts';
@@ -49,6 +50,7 @@ export async function routeServices(
   let ports: TcpPorts | undefined;
   const following = await Promise.all([
     followServices(nuwa, { services, onChange: () => router.changed(), signal, log }),
+    reportAnswers(nuwa, { answers: router.answers, signal, log }),
     followRoutes(nuwa, { services, onChange: () => ports?.set(services.byPort()), signal, log }),
   ]);
   const endpoint = await serveEndpoint({ ...options, http2: true }, (server) => router.serve(server));

@@ -30,7 +30,7 @@ import {
 import { describeChange, oneLine, rolloutDetails } from '../../services/dayu/core/details.ts';
 import { withoutInstances } from '../../services/dayu/core/instances.ts';
 import { plan } from '../../services/dayu/core/planner.ts';
-import { parseRollout } from '../../services/dayu/core/rollout.ts';
+import { judgesAnswers, parseRollout } from '../../services/dayu/core/rollout.ts';
 import { RolloutState, type Stop } from '../../services/dayu/core/rollout-state.ts';
 import { ROLLOUT_METRICS } from '../../services/dayu/metrics.ts';
 import { invalidDocument } from '../invalid-document.ts';
@@ -210,6 +210,7 @@ class RolloutRun {
     const name = this.state.waveName(wave);
     const { healthyWithinMs } = this.#rollout.gate;
     const restart = this.#rollout.restart ? { startedBeforeMs: this.state.progress().startedAtMs } : {};
+    const page = judgesAnswers(this.#rollout, this.#facts!) ? { page: { path: this.#rollout.gate.health } } : {};
     this.#show();
     try {
       const why = `${this.#self.workflowId}, ${name}`;
@@ -227,7 +228,7 @@ class RolloutRun {
         const deployment = this.#deploymentFor(node);
         await this.#place(node, deployment, why, { settled: false });
         await this.#deploying.run(() =>
-          agentOf(node).deploy.executeWithOptions({ summary }, [{ deployment, healthyWithinMs, ...restart }]),
+          agentOf(node).deploy.executeWithOptions({ summary }, [{ deployment, healthyWithinMs, ...restart, ...page }]),
         );
         await this.#place(node, deployment, why);
       }
@@ -271,11 +272,13 @@ class RolloutRun {
   async #watch(wave: number): Promise<void> {
     const { bakeMs } = this.#rollout.gate;
     const { application } = this.#rollout;
+    const answers = judgesAnswers(this.#rollout, this.#facts!) ? { rolloutMs: Date.now() - this.state.progress().startedAtMs } : {};
     const scope = new CancellationScope({ cancellable: true, parent: this.#interruptible });
     const watch = async (node: string): Promise<void> => {
       const summary = `${this.state.waveName(wave)}, ${node}: healthy for ${bakeMs / 1000} s`;
       try {
-        await agentOf(node).observe.executeWithOptions({ summary }, [{ application, ms: bakeMs }]);
+        const instances = await agentOf(node).observe.executeWithOptions({ summary }, [{ application, ms: bakeMs, ...answers }]);
+        this.state.noteAnswers(node, instances);
       } catch (error) {
         if (!isCancellation(error)) this.state.becomeFailed(node, describeOrderFailure(node, error));
         scope.cancel();

@@ -5,7 +5,7 @@ import { type AppStatus, appStatus, appTable } from '../ui/app/app-view.ts';
 import { bindApp } from '../ui/app/bind-app.ts';
 import { changeDomains } from '../ui/app/change-domains.ts';
 import { changeVariables } from '../ui/app/change-variables.ts';
-import { addDayuVerb, alwaysWatching, scalingTheWebServer } from '../ui/app/dayu-verbs.ts';
+import { addDayuVerb, alwaysWatching, scalingTheWebServer, withTimes } from '../ui/app/dayu-verbs.ts';
 import { addressOf, existingApp, runtimeOf } from '../ui/app/existing-app.ts';
 import { pushApp } from '../ui/app/push-app.ts';
 import { removeSchedule, schedulesOf } from '../ui/app/schedules.ts';
@@ -29,10 +29,14 @@ export function register(program: Command): void {
     'feitian app push ~/projects/shop --name shop',
   )
     .option('--name <name>', 'name of the app (default: that of package.json, or else of the directory)')
+    .option(
+      '--health <path>',
+      'instances are healthy while it answers 200 to 299; "none" judges no answers; "default": / must not answer 5xx at a push (default: as in the last push)',
+    )
     .option('--user <name>', 'user name to record', userName())
     .answer(
-      (directory: string | undefined, { name, user, dir }: VerbOptions & { name?: string; user: string }) => {
-        return pushApp({ directory: directory ?? '.', user, dir, say, ...(name === undefined ? {} : { name }) });
+      (directory: string | undefined, { name, health, user, dir }: VerbOptions & { name?: string; health?: string; user: string }) => {
+        return pushApp({ directory: directory ?? '.', health, user, dir, say, ...(name === undefined ? {} : { name }) });
       },
       ({ address }) => address,
     );
@@ -77,7 +81,14 @@ export function register(program: Command): void {
   ).answer(changeDomains);
 
   addDayuVerb(app, 'split', 'give versions that run side by side a percentage of the requests each', 'feitian app split shop v2=10');
-  addDayuVerb(app, 'logs', 'print the end of what an app has written; with -f also what it writes from now on', 'feitian app logs shop -f');
+  withTimes(
+    addDayuVerb(
+      app,
+      'logs',
+      'print the end of what an app has written, with times and versions; with -f also what it writes from now on',
+      'feitian app logs shop -f',
+    ),
+  );
   const scale = addDayuVerb(
     app,
     'scale',

@@ -6,7 +6,7 @@ import { runtimeOf } from '../ui/app/existing-app.ts';
 import { wholeNumber } from '../ui/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
 import { colors as pc } from '../ui/colors.ts';
-import { dayuMasterOf, instancesOf, tellSilent } from '../ui/dayu.ts';
+import { dayuMasterOf, downNodes, instancesOf, tellSilent } from '../ui/dayu.ts';
 import { chosenInstances, instanceName, type LogChoice, printLogs } from '../ui/instance-logs.ts';
 import { untilInterrupted } from '../ui/interrupt.ts';
 import { renderTable, right } from '../ui/table.ts';
@@ -22,7 +22,8 @@ export function registerInstanceVerbs(dayu: Command): void {
     async (member, application: string | undefined) => {
       const { instances, silent } = await instancesOf(member, application);
       if (instances.length === 0 && silent.length > 0) throw new Error(`no answer from ${silent.join(', ')}`);
-      if (silent.length > 0) tellSilent(silent);
+      const down = (await downNodes(member)).map((node) => `${node} (it is down, or cut off)`);
+      if (silent.length + down.length > 0) tellSilent([...silent, ...down]);
       return instances;
     },
     (instances) => (instances.length > 0 ? instanceTable(instances, Date.now()) : 'nothing is running'),
@@ -37,15 +38,18 @@ export function registerInstanceVerbs(dayu: Command): void {
   )
     .option('-n, --lines <n>', 'number of lines of each instance', wholeNumber, LINES)
     .option('-f, --follow', 'keep printing')
+    .option('-t, --times', 'begin each line with its time, to the second, and the version that wrote it')
     .option('--role <role>', 'only this role, or one instance such as web.2')
     .option('--node <node>', 'only the instances on this node')
-    .answer((application: string, options: VerbOptions & { lines: number; follow?: boolean; role?: string; node?: string }) => {
-      const { dir, json, lines, follow = false, role, node } = options;
-      if (json) throw new UsageError('logs are text, so --json has no meaning here');
-      return untilInterrupted((signal) =>
-        inCluster(dir, (member) => printLogs(member, { application, role, node }, { lines, follow, signal, print })),
-      );
-    });
+    .answer(
+      (application: string, options: VerbOptions & { lines: number; follow?: boolean; times?: boolean; role?: string; node?: string }) => {
+        const { dir, json, lines, follow = false, times, role, node } = options;
+        if (json) throw new UsageError('logs are text, so --json has no meaning here');
+        return untilInterrupted((signal) =>
+          inCluster(dir, (member) => printLogs(member, { application, role, node }, { lines, follow, times, signal, print })),
+        );
+      },
+    );
 
   verb(
     dayu,

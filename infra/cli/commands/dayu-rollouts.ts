@@ -53,6 +53,7 @@ export function registerRolloutVerbs(dayu: Command): void {
     .option('--max-unavailable <n|%>', 'how many nodes may be without a healthy instance at the same time (default: 1)', count)
     .option('--bake <time>', 'how long each wave must stay healthy, such as 10s or 2m (default: 10s)', duration)
     .option('--healthy-within <time>', 'how long an instance may take to become healthy (default: 30s)', duration)
+    .option('--health <path>', 'new instances must answer it with 200 to 299; "none" judges no answers (default: / must not answer 5xx)')
     .option('--traffic <%,%>', 'shares of the requests that the canary gets, each for the time of --bake, such as 10%,50%', list)
     .option('--approval', 'wait for `feitian dayu approve` after the canary')
     .option('--on-failure <what>', 'rollback, or pause to let you decide (default: rollback)')
@@ -158,7 +159,8 @@ export function registerRolloutVerbs(dayu: Command): void {
       const version = options.to ?? versionBefore(state, entries);
       // It returns with the values that it ran with, since a new value may be what is wrong.
       const configuration = entries.find((entry) => entry.outcome === 'done' && entry.version === version)?.configuration;
-      const document = rolloutDocument(application, version, { user: options.user });
+      // The way back must also be open while every version answers with errors.
+      const document = rolloutDocument(application, version, { user: options.user, health: 'none' });
       await start({ ...document, configuration }, options);
     });
 

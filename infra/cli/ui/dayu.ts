@@ -1,4 +1,5 @@
-import { messageOf } from '../../../services/base/errors.ts';
+import { messageOf, unless } from '../../../services/base/errors.ts';
+import { childrenOf } from '../../../services/dayu/client.ts';
 import {
   DAYU_AGENT_SERVICE,
   DAYU_MASTER_SERVICE,
@@ -7,6 +8,7 @@ import {
   type Instance,
 } from '../../../services/dayu/contract.ts';
 import { compareNames } from '../../../services/dayu/core/planner.ts';
+import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
 import { answerOn } from './answer.ts';
@@ -26,7 +28,7 @@ export function dayuAgentOf({ cluster, kuafu }: Membership, node: string): Servi
 }
 
 /** Limits how long a node that is down delays the command. */
-const AGENT_TIMEOUT_MS = 3_000;
+export const AGENT_TIMEOUT_MS = 3_000;
 
 /** Instances of an application (or of all), as reported by the registered agents. `silent` lists the nodes that did not answer. */
 export async function instancesOf(member: Membership, application?: string): Promise<{ instances: Instance[]; silent: string[] }> {
@@ -35,6 +37,15 @@ export async function instancesOf(member: Membership, application?: string): Pro
     async (agent) => (await agent.instances({}, { timeoutMs: AGENT_TIMEOUT_MS })).instances,
   );
   return { instances: found.filter((each) => application === undefined || each.application === application), silent };
+}
+
+/** Nodes of the cluster whose agent is not registered. Empty for a key that may not list them. */
+export async function downNodes({ nuwa }: Membership): Promise<string[]> {
+  const namesIn = async (path: string): Promise<string[]> =>
+    (await childrenOf(nuwa, path)).map((child) => child.path.slice(path.length + 1));
+  const lists = await Promise.all([NODES_PATH, `${SERVICES_PATH}/${DAYU_AGENT_SERVICE}`].map(namesIn)).catch(unless('PermissionDenied'));
+  const [nodes = [], up = []] = lists ?? [];
+  return nodes.filter((node) => !up.includes(node)).sort(compareNames);
 }
 
 export const tellSilent = (silent: readonly string[]): void => void process.stderr.write(`feitian: no answer from ${silent.join(', ')}\n`);
@@ -47,7 +58,7 @@ export async function leftLogs(member: Membership, application: string): Promise
   return found;
 }
 
-async function askAgents<T>(
+export async function askAgents<T>(
   member: Membership,
   ask: (agent: ServiceClient<typeof dayuAgentService>, node: string) => Promise<T[]>,
 ): Promise<{ found: T[]; silent: string[] }> {

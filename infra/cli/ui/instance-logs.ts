@@ -1,9 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Instance } from '../../../services/dayu/contract.ts';
+import type { Instance, LogMark } from '../../../services/dayu/contract.ts';
 import { instanceName, roleIn } from '../../../services/dayu/core/instances.ts';
 import type { Membership } from './cluster.ts';
 import { dayuAgentOf, instancesOf, leftLogs } from './dayu.ts';
 import { startOfLines } from './tail.ts';
+import { formatTime } from './units.ts';
 
 const PIECE_BYTES = 1 << 20;
 const LOOK_EVERY_MS = 500;
@@ -24,7 +25,7 @@ interface Writer {
 
 /** The log of one instance, as far as it was printed. */
 interface Followed {
-  read(offset: number, length: number): Promise<{ bytes: Buffer; totalBytes: number }>;
+  read(offset: number, length: number): Promise<{ bytes: Buffer; totalBytes: number; marks?: LogMark[] | undefined }>;
   at: number;
 }
 
@@ -35,7 +36,13 @@ interface Followed {
 export async function printLogs(
   member: Membership,
   choice: LogChoice,
-  { lines, follow, signal, print }: { lines: number; follow: boolean; signal: AbortSignal; print: (line: string) => void },
+  {
+    lines,
+    follow,
+    times = false,
+    signal,
+    print,
+  }: { lines: number; follow: boolean; times?: boolean | undefined; signal: AbortSignal; print: (line: string) => void },
 ): Promise<void> {
   const known = new Map<string, Followed>();
   for (let first = true; ; first = false) {
@@ -46,7 +53,7 @@ export async function printLogs(
       const name = `${writer.node} ${writer.instance}`;
       let followed = known.get(name);
       if (!followed) {
-        followed = await open(member, choice.application, writer, first ? lines : Number.POSITIVE_INFINITY);
+        followed = await open(member, choice.application, writer, first ? lines : Number.POSITIVE_INFINITY, times);
         known.set(name, followed);
       }
       for (const line of await newLines(followed, !follow)) print(withNames ? `${name} | ${line}` : line);
@@ -72,12 +79,18 @@ async function writersBefore(member: Membership, choice: LogChoice): Promise<Wri
   throw new Error(`no instance of ${choice.application} is running there, and none has left a log; see: feitian dayu ps`);
 }
 
-async function open(member: Membership, application: string, { node, instance }: Writer, lines: number): Promise<Followed> {
+async function open(
+  member: Membership,
+  application: string,
+  { node, instance }: Writer,
+  lines: number,
+  withMarks: boolean,
+): Promise<Followed> {
   const agent = dayuAgentOf(member, node);
-  const log = { application, role: instance };
+  const log = { application, role: instance, withMarks };
   const read: Followed['read'] = async (offset, length) => {
     const { body, attachment } = await agent.log({ ...log, offset, length });
-    return { bytes: Buffer.from(attachment), totalBytes: body.totalBytes };
+    return { bytes: Buffer.from(attachment), ...body };
   };
   const { totalBytes } = await read(0, 1);
   return { read, at: await startOfLines({ read: async (offset, length) => (await read(offset, length)).bytes }, totalBytes, lines) };
@@ -87,7 +100,7 @@ async function open(member: Membership, application: string, { node, instance }:
 async function newLines(followed: Followed, isLast: boolean): Promise<string[]> {
   const lines: string[] = [];
   for (;;) {
-    const { bytes, totalBytes } = await followed.read(followed.at, PIECE_BYTES);
+    const { bytes, totalBytes, marks } = await followed.read(followed.at, PIECE_BYTES);
     // The log was moved aside, because it was full.
     if (totalBytes < followed.at) {
       followed.at = 0;
@@ -96,8 +109,23 @@ async function newLines(followed: Followed, isLast: boolean): Promise<string[]> 
     const isAll = followed.at + bytes.length >= totalBytes;
     const end = (isLast && isAll) || bytes.length === PIECE_BYTES ? bytes.length : bytes.lastIndexOf('\n') + 1;
     if (end === 0) return lines;
+    lines.push(...linesOf(bytes.subarray(0, end), followed.at, marks));
     followed.at += end;
-    lines.push(...bytes.toString('utf8', 0, end).replace(/\n$/, '').split('\n'));
     if (isAll) return lines;
   }
+}
+
+/** With marks, each line begins with its time and version, or `?`. Two versions write to one log while the old one finishes its requests. */
+function linesOf(bytes: Buffer, offset: number, marks: readonly LogMark[] | undefined): string[] {
+  const lines: string[] = [];
+  for (let from = 0, next = 0; from < bytes.length; ) {
+    const found = bytes.indexOf('\n', from);
+    const to = found < 0 ? bytes.length : found;
+    while (marks?.[next] && marks[next]!.end < offset + to) next++;
+    const { atMs, versions = [] } = marks?.[next] ?? {};
+    const prefix = marks ? `${atMs === undefined ? '?' : formatTime(atMs)} ${versions.join('|') || '?'} ` : '';
+    lines.push(prefix + bytes.toString('utf8', from, to));
+    from = to + 1;
+  }
+  return lines;
 }

@@ -14,6 +14,7 @@ export interface RolloutFlags {
   maxUnavailable?: number | string;
   bake?: number;
   healthyWithin?: number;
+  health?: string;
   traffic?: string[];
   approval?: boolean;
   onFailure?: string;
@@ -26,10 +27,10 @@ export function rolloutDocument(application: string, version: string, { user, ..
 
 /** The fields of the document that these options set. */
 function fieldsOf(flags: RolloutFlags): object {
-  const { nodes, racks, bake, healthyWithin, canary, waveSize, maxUnavailable, traffic, approval, onFailure } = flags;
+  const { nodes, racks, bake, healthyWithin, health, canary, waveSize, maxUnavailable, traffic, approval, onFailure } = flags;
   const given = <T extends object>(fields: T): Partial<T> =>
     Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Partial<T>;
-  const gate = given({ bakeMs: bake, healthyWithinMs: healthyWithin });
+  const gate = given({ bakeMs: bake, healthyWithinMs: healthyWithin, health });
   const targets = given({ nodes, racks });
   return {
     ...given({ canary, waveSize, maxUnavailable, traffic, approval, onFailure }),

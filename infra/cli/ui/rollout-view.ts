@@ -119,7 +119,11 @@ export function rolloutPhase({ phase, wave, waves }: RolloutProgress): string {
 /** One line for output without a terminal: `rolling, wave 2/3:  node-1 healthy  node-2 deploying`. */
 export function rolloutLine(progress: RolloutProgress): string {
   const { nodes, reason } = progress;
-  const touched = Object.entries(nodes).flatMap(([node, { state }]) => (state === 'pending' ? [] : [`${node} ${state}`]));
+  const touched = Object.entries(nodes).flatMap(([node, { state, message }]) => {
+    // Of a healthy node, the message says how it has answered. It is shown once, at the end.
+    const answers = state === 'healthy' && message && progress.finishedAtMs !== undefined ? ` (${oneLine(message)})` : '';
+    return state === 'pending' ? [] : [`${node} ${state}${answers}`];
+  });
   return [`${rolloutPhase(progress)}:`, ...touched, ...(reason ? [`(${shownName(oneLine(reason))})`] : [])].join('  ');
 }
 

@@ -4,13 +4,14 @@ import type { AppPlan } from './detect-app.ts';
 /**
  * The `dayu.json` of an app: the role `web`, and one for each other process of its Procfile.
  *
- * Any web app accepts connections when it is ready, so that is its health check. Few apps finish their requests when they are told to end, so the agent waits for
+ * Any web app accepts connections when it is ready, so that is its health check, unless `health` is a path. Few apps finish their requests when they are told to end, so the agent waits for
  * these first. `drainMs` is the time that routers have to notice.
  */
 export function appDescriptor(
   name: string,
   version: string,
   { runtime, start, others }: Pick<AppPlan, 'runtime' | 'start' | 'others'>,
+  health = 'default',
 ): object {
   const role = (command: string): object => ({
     command: shellCommand(command),
@@ -22,10 +23,24 @@ export function appDescriptor(
     name,
     version,
     roles: {
-      [APP_ROLE]: { ...role(start), ports: { http: 0 }, health: { tcp: { port: 'http' } }, drainMs: 3_000 },
+      [APP_ROLE]: { ...role(start), ports: { http: 0 }, health: checkOf(health), drainMs: 3_000 },
       ...Object.fromEntries(Object.entries(others).map(([name, command]) => [name, role(command)])),
     },
   };
+}
+
+function checkOf(health: string): object {
+  // An app that is busy answers slowly, and must not lose its requests for that.
+  if (health.startsWith('/')) return { http: { port: 'http', path: health }, timeoutMs: 10_000 };
+  return { tcp: { port: 'http' }, ...(health === 'none' ? { ignoreAnswers: true } : {}) };
+}
+
+/** The `health` with which a descriptor was made. */
+export function healthOf(
+  descriptor: { roles: Record<string, { health: { http?: { path: string }; ignoreAnswers?: true } }> } | undefined,
+): string {
+  const health = descriptor?.roles[APP_ROLE]?.health;
+  return health?.http?.path ?? (health?.ignoreAnswers ? 'none' : 'default');
 }
 
 /** Runs a command in the directory of a package, with what the build has installed. */

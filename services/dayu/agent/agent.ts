@@ -15,6 +15,8 @@ import {
   type DeployOptions,
   deploymentSchema,
   type Instance,
+  type LogMark,
+  type ObserveOptions,
   serviceName,
 } from '../contract.ts';
 import { numberIn, roleIn } from '../core/instances.ts';
@@ -44,8 +46,8 @@ export interface InstancesUse {
   memoryMiB: number;
 }
 
-/** Short enough that even a service that logs a lot uses only a few times the allowed size. */
-const BOUND_LOGS_EVERY_MS = 5_000;
+/** How exact the times of log lines are. */
+const TEND_LOGS_EVERY_MS = 1_000;
 
 export class Agent implements DayuAgent {
   readonly node: string;
@@ -55,7 +57,7 @@ export class Agent implements DayuAgent {
   readonly #hurry = new AbortController();
   readonly #closing = new AbortController();
   readonly #metrics = createMetrics(DAYU_AGENT_METRICS);
-  #bounding: NodeJS.Timeout | undefined;
+  #tending: NodeJS.Timeout | undefined;
   #stopReporting: (() => void) | undefined;
   #use: InstancesUse = { cpu: 0, memoryMiB: 0 };
 
@@ -82,8 +84,8 @@ export class Agent implements DayuAgent {
       }
     }
     this.#stopReporting = reportUse(() => this.list());
-    this.#bounding = setInterval(() => this.#boundLogs(), BOUND_LOGS_EVERY_MS);
-    this.#bounding.unref();
+    this.#tending = setInterval(() => this.#tendLogs(), TEND_LOGS_EVERY_MS);
+    this.#tending.unref();
   }
 
   async deploy(given: Deployment, control: DayuControl & DeployOptions): Promise<Instance[]> {
@@ -107,7 +109,7 @@ export class Agent implements DayuAgent {
     await this.#application(application).remove(control);
   }
 
-  async observe(application: string, control: DayuControl & { ms: number }): Promise<Instance[]> {
+  async observe(application: string, control: DayuControl & ObserveOptions): Promise<Instance[]> {
     return await this.#application(application).observe(control);
   }
 
@@ -121,6 +123,11 @@ export class Agent implements DayuAgent {
     const found = this.#applications.get(application)?.instance(instance);
     if (!found) throw new DayuError('UnknownApplication', `${instance} of ${application} does not run on ${this.node}`);
     return await found.surroundings();
+  }
+
+  /** Errors: UnknownApplication. */
+  marksOf(application: string, instance: string): Promise<LogMark[]> {
+    return this.#application(application).marksOf(instance);
   }
 
   list(): Instance[] {
@@ -138,7 +145,7 @@ export class Agent implements DayuAgent {
   }
 
   async #end(how: (application: Application) => Promise<void>): Promise<void> {
-    clearInterval(this.#bounding);
+    clearInterval(this.#tending);
     this.#stopReporting?.();
     this.#hurry.abort();
     await Promise.all([...this.#applications.values()].map(how));
@@ -154,16 +161,16 @@ export class Agent implements DayuAgent {
     const places = placesOf(directory, name);
     const log = this.#options.log.child({ application: name });
     const onChange = (): void => this.#changes.tell();
-    const createInstance: ConstructorParameters<typeof Application>[0]['createInstance'] = (instance, deployment, record, adopted) => {
+    const createInstance: ConstructorParameters<typeof Application>[0]['createInstance'] = (instance, deployment, record, past) => {
       const { role } = instance;
       const named = { application: name, service: role };
       const ofRole = log.child({ role, version: deployment.release.version });
       // Without a first value of 0, Prometheus would not see the first restart as an increase.
-      this.#metrics.restarts.inc(named, 0);
+      this.#metrics.restarts.inc(named, Math.min(past.restarts, 1));
       const onRestart = (): void => this.#metrics.restarts.inc(named);
       const services = { facts, places, nuwa, pangu, record, onChange, onRestart, log: ofRole };
       if (Object.keys(deployment.release.descriptor.roles[role]!.ports).length === 0)
-        return new RoleInstance(instance, deployment, services, adopted);
+        return new RoleInstance(instance, deployment, services, past);
       const entry = new ServiceEntry({
         nuwa,
         service: serviceName(name, role),
@@ -172,7 +179,7 @@ export class Agent implements DayuAgent {
         closing: this.#closing.signal,
         log: ofRole,
       });
-      return new RoleInstance(instance, deployment, { ...services, entry }, adopted);
+      return new RoleInstance(instance, deployment, { ...services, entry }, past);
     };
     const { node } = this;
     const application = new Application({
@@ -180,6 +187,7 @@ export class Agent implements DayuAgent {
       node,
       places,
       pangu,
+      nuwa,
       createInstance,
       removeEntry: async (instance) => {
         const path = `${SERVICES_PATH}/${serviceName(name, roleIn(instance))}/${this.#entryName(instance)}`;
@@ -218,9 +226,9 @@ export class Agent implements DayuAgent {
     this.#options.onUse?.(use);
   }
 
-  #boundLogs(): void {
+  #tendLogs(): void {
     for (const application of this.#applications.values())
-      application.boundLogs().catch((error) => this.#options.log.warn({ error }, 'log.not_bounded'));
+      application.tendLogs().catch((error) => this.#options.log.warn({ error }, 'log.not_bounded'));
   }
 }
 

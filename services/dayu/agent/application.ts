@@ -4,20 +4,34 @@
  */
 import { rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { killProcessGroup } from '../../base/process.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { type DayuControl, DayuError, type Deployment, type DeployOptions, type Instance, type RoleDescriptor } from '../contract.ts';
+import {
+  type DayuControl,
+  DayuError,
+  type Deployment,
+  type DeployOptions,
+  type Instance,
+  type LogMark,
+  type ObserveOptions,
+  type RoleDescriptor,
+} from '../contract.ts';
 import { instanceNames, roleIn } from '../core/instances.ts';
 import { storageFailure } from '../storage-failure.ts';
+import { askPage } from './ask-page.ts';
 import type { Changes } from './changes.ts';
-import type { Adopted, InstanceName, RoleInstance } from './instance.ts';
+import type { Adopted, InstanceName, Past, RoleInstance } from './instance.ts';
 import { findLife } from './life.ts';
 import { boundLog, LOG_BYTES_MAX } from './log-file.ts';
+import { LogMarks, readMarks } from './log-marks.ts';
 import { Orders } from './orders.ts';
 import type { Places } from './places.ts';
 import { ensureRelease, keepReleases } from './releases.ts';
 import { type ApplicationState, type InstanceRecord, StateFile } from './state-file.ts';
+import { type Verdict, watchAnswers } from './watch-answers.ts';
 
 export interface ApplicationOptions {
   application: string;
@@ -29,8 +43,9 @@ export interface ApplicationOptions {
     name: InstanceName,
     deployment: Deployment,
     record: (record: InstanceRecord | undefined) => Promise<void>,
-    adopted?: Adopted,
+    past: Past,
   ): RoleInstance;
+  nuwa: Pick<NuwaClient, 'create' | 'delete' | 'list'>;
   /** Removes the entry in Nuwa that a previous agent left for an instance, if there is one. */
   removeEntry(name: string): Promise<void>;
   /** Notified of every change of an instance. */
@@ -52,6 +67,9 @@ export class Application {
   readonly #instances = new Map<string, RoleInstance>();
   /** Instances that finish their requests while the next instance of the same name runs. */
   readonly #leaving = new Map<string, RoleInstance>();
+  /** Restarts of instances whose process ended while no agent ran, such as with its machine. */
+  readonly #restarts = new Map<string, number>();
+  readonly #marks = new Map<string, LogMarks>();
   #state: ApplicationState = { instances: {} };
   #converging: Promise<void> = Promise.resolve();
   readonly #stopping = new AbortController();
@@ -104,7 +122,7 @@ export class Application {
 
   async deploy(
     deployment: Deployment,
-    { signal, heartbeat, healthyWithinMs, startedBeforeMs = 0 }: DayuControl & DeployOptions,
+    { signal, heartbeat, healthyWithinMs, startedBeforeMs = 0, page }: DayuControl & DeployOptions,
   ): Promise<Instance[]> {
     const { application, version } = deployment.release;
     return this.#orders.run(AbortSignal.any([signal, this.#stopping.signal]), async (given) => {
@@ -119,6 +137,7 @@ export class Application {
       await orAborted(this.#converge({ mend: true, startedBeforeMs }), given);
       heartbeat(`waiting until ${application} ${version} is healthy`);
       await this.#untilServing(healthyWithinMs, given);
+      if (page) await this.#askPages(page.path, healthyWithinMs, given);
       heartbeat(`waiting until the instances of ${application} before have answered their requests`);
       await orAborted(this.#untilFinished(), given);
       await keepReleases(this.places, [deployment.release.digest, ...(this.#state.previous ? [this.#state.previous] : [])]);
@@ -138,7 +157,7 @@ export class Application {
     });
   }
 
-  async observe({ signal: given, heartbeat, ms }: DayuControl & { ms: number }): Promise<Instance[]> {
+  async observe({ signal: given, heartbeat, ms, rolloutMs }: DayuControl & ObserveOptions): Promise<Instance[]> {
     const { changes, application, node } = this.#options;
     const signal = AbortSignal.any([given, this.#stopping.signal]);
     heartbeat(`watching ${application}`);
@@ -148,9 +167,49 @@ export class Application {
     // Wait for instances that the agent is restarting after its own restart.
     await changes.until(() => (all().some(returning) ? undefined : true), { signal, withinMs: BROUGHT_BACK_MS });
     if (all().length === 0) throw new DayuError('Unhealthy', `no instance of ${application} is running on ${node}`);
-    const ill = await changes.until(() => all().find(({ state }) => state !== 'healthy'), { signal, withinMs: ms });
+    const over = new AbortController();
+    const watching = AbortSignal.any([signal, over.signal]);
+    const judging = this.#watchAnswers(rolloutMs, watching);
+    const worse = judging.then((verdicts) => (verdicts.some(({ isWorse }) => isWorse) ? undefined : new Promise<never>(() => {})));
+    const checking = changes.until(() => all().find(({ state }) => state !== 'healthy'), { signal: watching, withinMs: ms });
+    const ill = await Promise.race([checking, worse]).finally(() => over.abort());
     if (ill) throw await ill.failure('Unhealthy');
-    return this.list();
+    const verdicts = await orAborted(judging, signal);
+    const bad = verdicts.find(({ isWorse }) => isWorse);
+    if (bad)
+      throw await all()
+        .find(({ role }) => role === bad.role)!
+        .failure('Unhealthy', `it answers worse: ${bad.text}`);
+    return this.list().map((instance) => {
+      const answers = verdicts.find(({ role }) => role === instance.role)?.text;
+      return answers === undefined ? instance : { ...instance, answers };
+    });
+  }
+
+  /** Instances whose answers a rollout judges. */
+  #answering(): RoleInstance[] {
+    return [...this.#instances.values()].filter(({ descriptor }) => 'http' in descriptor.ports && !descriptor.health.ignoreAnswers);
+  }
+
+  async #watchAnswers(rolloutMs: number | undefined, signal: AbortSignal): Promise<Verdict[]> {
+    const instances = this.#answering().map((instance) => instance.toInstance());
+    if (rolloutMs === undefined || instances.length === 0) return [];
+    return await watchAnswers(this.#options.nuwa, instances, { rolloutMs, signal }).catch((error) =>
+      instances.map(({ role }) => ({ role, isWorse: false, text: `answers not judged: ${messageOf(error)}` })),
+    );
+  }
+
+  /** A chosen path is for the role `web`, if there is one. A role with an HTTP check of its own needs no other. Errors: Unhealthy. */
+  async #askPages(path: string | undefined, withinMs: number, signal: AbortSignal): Promise<void> {
+    const hasWeb = Object.hasOwn(this.#state.desired!.release.descriptor.roles, 'web');
+    const ask = async (instance: RoleInstance): Promise<void> => {
+      const own = hasWeb && instance.role !== 'web' ? undefined : path;
+      const { ports, health } = instance.descriptor;
+      if (!('http' in ports) || (own === undefined && (health.http || health.ignoreAnswers))) return;
+      const problem = await askPage(instance.toInstance(), { path: own, withinMs, signal });
+      if (problem !== undefined) throw await instance.failure('Unhealthy', problem);
+    };
+    await Promise.all([...this.#instances.values()].map(ask));
   }
 
   /** Stops the instances, but keeps them in the saved state, so that they start again with the agent. */
@@ -170,8 +229,28 @@ export class Application {
     await Promise.all([...[...this.#instances.values()].map(letGo), this.#untilFinished()]);
   }
 
-  async boundLogs(): Promise<void> {
-    for (const { name } of this.#instances.values()) await boundLog(this.places.log(name), LOG_BYTES_MAX);
+  /** Call this every second. */
+  async tendLogs(): Promise<void> {
+    for (const name of this.#marks.keys()) {
+      const end = (await this.marksOf(name)).at(-1)?.end ?? 0;
+      if (end > LOG_BYTES_MAX && (await boundLog(this.places.log(name), LOG_BYTES_MAX))) await this.marksOf(name);
+      if (!this.#instances.has(name) && !this.#leaving.has(name)) {
+        const marks = this.#marks.get(name);
+        this.#marks.delete(name);
+        await marks?.mark([]);
+      }
+    }
+  }
+
+  /** They reach up to the present end of the log. */
+  async marksOf(name: string): Promise<LogMark[]> {
+    const running = [this.#leaving.get(name), this.#instances.get(name)].flatMap((each) => each?.deployment.release.version ?? []);
+    return await (this.#marks.get(name)?.mark(running) ?? readMarks(this.places.log(name)));
+  }
+
+  #noteWriter(name: string, { release }: Deployment): void {
+    if (!this.#marks.has(name)) this.#marks.set(name, new LogMarks(this.places.log(name)));
+    this.#marks.get(name)!.add(release.version);
   }
 
   async #refuseOrders(): Promise<void> {
@@ -248,6 +327,8 @@ export class Application {
   /** Cleans up after an instance that ended while no agent was running: kills the rest of its process group and deletes its record. */
   async #forget(name: string, record: InstanceRecord): Promise<void> {
     delete this.#state.instances[name];
+    this.#restarts.set(name, record.restarts + 1);
+    this.#noteWriter(name, record.deployment);
     await this.#options.removeEntry(name);
     await killLeft(record);
   }
@@ -259,8 +340,11 @@ export class Application {
       this.#state = { ...this.#state, [list]: record ? { ...others, [name]: record } : others };
       await this.#file.write(this.#state);
     };
+    const past = { adopted, restarts: this.#restarts.get(name) ?? 0 };
+    this.#restarts.delete(name);
+    this.#noteWriter(name, deployment);
     const tmp = this.#leaving.get(name)?.tmp === name ? `${name}~` : name;
-    const instance = this.#options.createInstance({ name, role: roleIn(name), tmp }, deployment, record, adopted);
+    const instance = this.#options.createInstance({ name, role: roleIn(name), tmp }, deployment, record, past);
     return instance;
   }
 

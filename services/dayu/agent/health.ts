@@ -1,7 +1,7 @@
 /** Checks the health of an instance. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { get } from 'node:http';
+import { get, type RequestOptions } from 'node:http';
 import { connect } from 'node:net';
 import { messageOf } from '../../base/errors.ts';
 import { sendSignal } from '../../base/process.ts';
@@ -35,16 +35,20 @@ export async function checkHealth(
   }
 }
 
-/** Uses a new connection each time, so that a hanging server is noticed and no connection stays open. */
 async function checkHttp(port: number, path: string, signal: AbortSignal): Promise<string | undefined> {
-  const status = await new Promise<number>((resolve, reject) => {
-    const request = get({ host: HOST, port, path, agent: false, signal }, (response) => {
+  const status = await statusOf({ port, path, signal });
+  return status >= 200 && status <= 299 ? undefined : `GET ${path} answered ${status}`;
+}
+
+/** Uses a new connection each time, so that a hanging server is noticed and no connection stays open. */
+export function statusOf(options: Pick<RequestOptions, 'port' | 'path' | 'headers' | 'signal'>): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const request = get({ ...options, host: HOST, agent: false }, (response) => {
       response.on('error', reject).resume();
       resolve(response.statusCode!);
     });
     request.on('error', reject);
   });
-  return status >= 200 && status <= 299 ? undefined : `GET ${path} answered ${status}`;
 }
 
 async function checkTcp(port: number, signal: AbortSignal): Promise<undefined> {

@@ -76,6 +76,14 @@ export interface Adopted {
   isLeaving?: boolean;
 }
 
+/** What the agent before has left of an instance. */
+export interface Past {
+  /** A process that still runs. */
+  adopted?: Adopted | undefined;
+  /** If its process has ended: its restarts, with this one. */
+  restarts: number;
+}
+
 export interface Surroundings {
   cwd: string;
   env: Record<string, string>;
@@ -86,10 +94,10 @@ export class RoleInstance {
   readonly name: string;
   readonly role: string;
   readonly deployment: Deployment;
+  readonly descriptor: RoleDescriptor;
   /** How often the process has ended by itself since this agent knows it. */
   ends = 0;
   readonly #services: InstanceServices;
-  readonly #descriptor: RoleDescriptor;
   readonly #ending = new AbortController();
   readonly #volumes: InstanceVolumes | undefined;
   #record: InstanceRecord;
@@ -108,19 +116,18 @@ export class RoleInstance {
   readonly #supervision: Promise<void>;
   #stopped: Promise<void> | undefined;
 
-  /** `adopted`: a running process that a previous agent started. */
-  constructor({ name, role, tmp }: InstanceName, deployment: Deployment, services: InstanceServices, adopted?: Adopted) {
+  constructor({ name, role, tmp }: InstanceName, deployment: Deployment, services: InstanceServices, { adopted, restarts }: Past) {
     this.name = name;
     this.role = role;
     this.deployment = deployment;
     this.#services = services;
-    this.#descriptor = deployment.release.descriptor.roles[role]!;
+    this.descriptor = deployment.release.descriptor.roles[role]!;
     this.#record = adopted?.record ?? {
       id: '',
       deployment,
       ports: {},
       startedAtMs: Date.now(),
-      restarts: 0,
+      restarts,
       healthy: false,
       logFrom: 0,
       tmp,
@@ -134,7 +141,7 @@ export class RoleInstance {
   }
 
   get resources(): RoleDescriptor['resources'] {
-    return this.#descriptor.resources;
+    return this.descriptor.resources;
   }
 
   /**
@@ -142,7 +149,7 @@ export class RoleInstance {
    * to one process at a time, and a process without ports may be one that works alone.
    */
   get canOverlap(): boolean {
-    const ports = Object.values(this.#descriptor.ports);
+    const ports = Object.values(this.descriptor.ports);
     const hasServed = this.state === 'healthy' || this.state === 'unhealthy';
     return hasServed && ports.length > 0 && ports.every((port) => port === 0) && !this.#volumes;
   }
@@ -250,7 +257,7 @@ export class RoleInstance {
     await this.leave(hurry);
     const life = this.#life;
     if (life) {
-      const { drainMs, stopGraceMs } = this.#descriptor;
+      const { drainMs, stopGraceMs } = this.descriptor;
       if (this.#wasFound) await waitFor(life.ended, { ms: drainMs, hurry, hurriedMs: HURRIED.drainMs });
       if (this.#mayHaveRequests && !hurry.aborted) await this.#finishRequests(life, hurry);
       await life.signal('SIGTERM');
@@ -270,7 +277,7 @@ export class RoleInstance {
   async #finishRequests(life: Life, hurry: AbortSignal): Promise<void> {
     const { nuwa, facts, log } = this.#services;
     const { pid } = life;
-    const ms = Math.max(this.#descriptor.stopGraceMs, REQUESTS_MS_MIN);
+    const ms = Math.max(this.descriptor.stopGraceMs, REQUESTS_MS_MIN);
     const over = new AbortController();
     const address = { host: facts.host, port: Object.values(this.#record.ports)[0]! };
     const answered = untilAnswered(nuwa, address, over.signal).catch((error) => log.warn({ error, pid }, 'instance.requests_unknown'));
@@ -312,7 +319,7 @@ export class RoleInstance {
     const { name, deployment } = this;
     const [tmp, file, pidFile] = [places.tmp(this.tmp), places.log(name), places.pidFile(name)];
     const volume = await this.#volumes?.open(this.#ending.signal);
-    const ports = await choosePorts(this.#descriptor.ports);
+    const ports = await choosePorts(this.descriptor.ports);
     const { restarts } = this.#record;
     const logFrom = await fileBytes(file);
     const facts = { id: newId(), deployment, ports, startedAtMs: Date.now(), restarts, healthy: false, logFrom, tmp: this.tmp };
@@ -324,7 +331,7 @@ export class RoleInstance {
     await mkdir(tmp, { recursive: true });
     const env = await this.#environment();
     if (this.#ending.signal.aborted) return 'was stopped';
-    const command = [...((this.#descriptor.builtIn && this.#services.facts.builtIn?.command) || []), ...this.#descriptor.command];
+    const command = [...((this.descriptor.builtIn && this.#services.facts.builtIn?.command) || []), ...this.descriptor.command];
     this.#isPrimary = false;
     const life = await startLife({ command, cwd: places.release(deployment.release.digest), env, log: file, pidFile });
     this.#life = life;
@@ -353,7 +360,7 @@ export class RoleInstance {
 
   /** Kills the process if it uses more than `memoryMaxMiB`. @returns how it ended then */
   async #limitMemory(life: Life, giveUp: AbortSignal): Promise<string | undefined> {
-    const { memoryMaxMiB } = this.#descriptor.resources;
+    const { memoryMaxMiB } = this.descriptor.resources;
     while (memoryMaxMiB !== undefined && !giveUp.aborted) {
       const usedMiB = (await memoryOfGroups([life.pid])).get(life.pid)!;
       if (usedMiB > memoryMaxMiB) {
@@ -366,7 +373,7 @@ export class RoleInstance {
   }
 
   #createVolumes(): InstanceVolumes | undefined {
-    const { volumes = {} } = this.#descriptor;
+    const { volumes = {} } = this.descriptor;
     if (Object.keys(volumes).length === 0) return undefined;
     const { facts, places, nuwa, pangu, log } = this.#services;
     const { application } = this.deployment.release;
@@ -386,7 +393,7 @@ export class RoleInstance {
 
   /** @returns how the process ended, if it was killed because of `health.killAfterMs` */
   async #check(life: Life, giveUp: AbortSignal): Promise<string | undefined> {
-    const { health, primary } = this.#descriptor;
+    const { health, primary } = this.descriptor;
     const cwd = this.#services.places.release(this.deployment.release.digest);
     const context = { ports: this.#record.ports, cwd, env: () => this.#environment() };
     const asked = health.http ?? health.tcp ?? health.command;
@@ -413,7 +420,7 @@ export class RoleInstance {
   }
 
   #intervalMs(asked: boolean): number {
-    const { intervalMs } = this.#descriptor.health;
+    const { intervalMs } = this.descriptor.health;
     return asked && this.state === 'starting' ? Math.min(STARTING_INTERVAL_MS, intervalMs) : intervalMs;
   }
 
@@ -425,7 +432,7 @@ export class RoleInstance {
 
   #step(event: InstanceEvent): void {
     const before = this.#health;
-    this.#health = stepInstance(before, event, this.#descriptor.health.failuresMax);
+    this.#health = stepInstance(before, event, this.descriptor.health.failuresMax);
     const { state, message } = this.#health;
     if (state !== before.state) {
       const { entry, log } = this.#services;
@@ -457,7 +464,7 @@ export class RoleInstance {
       node,
       rack,
       ...(this.#life ? { pid: this.#life.pid } : {}),
-      attributes: { application, role: this.role, version, ...(this.#descriptor.primary ? { primary: this.#isPrimary } : {}), ...named },
+      attributes: { application, role: this.role, version, ...(this.descriptor.primary ? { primary: this.#isPrimary } : {}), ...named },
     };
   }
 

@@ -60,9 +60,9 @@ export async function startDayuAgent(
         end = () => Promise.all([agent.letGo(), leaveEntry()]);
       };
       const handlers = {
-        instances: createInstances(() => agent.list()),
+        instances: createInstances(agent),
         logs: createLogs(directory),
-        log: createLog(directory),
+        log: createLog(directory, agent),
         exec: createExec((...of) => agent.surroundings(...of)),
       };
       return {

@@ -10,6 +10,7 @@
 import { assertInvariant } from '../../base/assert.ts';
 import {
   DayuError,
+  type Instance,
   NO_VERSION,
   type Rollout,
   type RolloutPhase,
@@ -122,6 +123,12 @@ export class RolloutState {
 
   becomeHealthy(node: string): void {
     this.#move(node, 'healthy');
+  }
+
+  /** Says how the instances of a node that has passed its gate have answered. */
+  noteAnswers(node: string, instances: readonly Pick<Instance, 'role' | 'answers'>[]): void {
+    const texts = new Set(instances.flatMap(({ role, answers }) => (answers === undefined ? [] : `${role}: ${answers}`)));
+    if (texts.size > 0) this.#step(node).message = [...texts].join('. ');
   }
 
   becomeFailed(node: string, message: string): void {

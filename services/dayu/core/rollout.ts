@@ -5,7 +5,7 @@
  */
 import { z } from 'zod';
 import { schemaProblems } from '../../base/problems.ts';
-import { type Problem, type Removal, type Rollout, removalSchema, rolloutSchema } from '../contract.ts';
+import { type Placement, type PlanFacts, type Problem, type Removal, type Rollout, removalSchema, rolloutSchema } from '../contract.ts';
 
 // Workflows may not compile code at run time. Zod's interpreter gives the same results.
 z.config({ jitless: true });
@@ -48,4 +48,19 @@ function contradictions({ approval, canary, targets, stop, restart, instances, t
 export function resolveCount(count: number | string, total: number, round: 'up' | 'down'): number {
   const wanted = typeof count === 'number' ? count : (Number(count.slice(0, -1)) * total) / 100;
   return Math.min(Math.max(1, round === 'up' ? Math.ceil(wanted) : Math.floor(wanted)), Math.max(1, total));
+}
+
+/**
+ * Only a new version or configuration is judged by its answers. Instances that are added or replaced must also start while the service answers with errors,
+ * for example because its database is down.
+ */
+export function judgesAnswers(
+  { gate, instances, stop }: Rollout,
+  { placements, deployment }: Pick<PlanFacts, 'placements' | 'deployment'>,
+): boolean {
+  if (gate.health !== undefined) return gate.health !== 'none';
+  if (stop || instances) return false;
+  const isOther = ({ version, configuration }: Placement): boolean =>
+    version !== deployment.release.version || configuration !== deployment.configuration.version;
+  return placements.length === 0 || placements.some(isOther);
 }

@@ -1,11 +1,11 @@
 import { systemClock } from '../../base/clock.ts';
-import { hasCode } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
 import { LOAD_PATH, type RouterLoad } from '../../dayu/scaling-contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Service, Services } from '../core/services.ts';
+import { writeReport } from './write-report.ts';
 
 const REPORT_EVERY_MS = 2_000;
 /** What a router that has died has said is deleted after this time. */
@@ -34,7 +34,7 @@ export function reportLoad(nuwa: Pick<NuwaClient, 'set' | 'create'>, { services,
       seen.set(service, { ...last, ...next, underWay: open });
       load[application] = { ...load[application], [role]: { underWay: open, perSecond: seen.get(service)!.perSecond } };
     }
-    if (Object.keys(load).length > 0) await write(nuwa, path, Buffer.from(JSON.stringify(load)));
+    if (Object.keys(load).length > 0) await writeReport(nuwa, path, load, KEPT_MS);
   };
   const loop = startLoop({ name: 'load', intervalMs: REPORT_EVERY_MS, clock: systemClock, log, round });
   return {
@@ -43,13 +43,4 @@ export function reportLoad(nuwa: Pick<NuwaClient, 'set' | 'create'>, { services,
     },
     stop: () => loop.stop(),
   };
-}
-
-async function write(nuwa: Pick<NuwaClient, 'set' | 'create'>, path: string, value: Uint8Array): Promise<void> {
-  try {
-    await nuwa.set(path, value);
-  } catch (error) {
-    if (!hasCode(error, 'NoNode')) throw error;
-    await nuwa.create(path, value, { parents: true, ttlMs: KEPT_MS });
-  }
 }

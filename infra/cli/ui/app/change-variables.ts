@@ -18,6 +18,7 @@ type Options = VerbOptions & { user: string };
 export async function changeVariables(app: string, changes: readonly string[], options: Options): Promise<void> {
   const { dir, json, user } = options;
   const before = await inCluster(dir, (member) => existingApp(member, app));
+  assertNoSecret(before, changes);
   await dayuVerb('configure').parseAsync([app, ...changes, '--dir', dir, '--user', user, ...(json ? ['--json'] : [])], { from: 'user' });
   if (process.exitCode) return;
   try {
@@ -27,6 +28,14 @@ export async function changeVariables(app: string, changes: readonly string[], o
     await restoreVariables(before, options);
     throw new Error(`${messageOf(error)}\n${app} has the variables from before again`, { cause: error });
   }
+}
+
+/** The secret would be gone for good, also if the app then fails. */
+function assertNoSecret({ application, configuration }: Application, changes: readonly string[]): void {
+  const name = changes.map((change) => change.replace(/=.*|-$/s, '')).find((each) => Object.hasOwn(configuration.secrets ?? {}, each));
+  if (name === undefined) return;
+  const ways = `To change it: feitian dayu secret set ${application} ${name}. To remove it: feitian dayu secret remove ${application} ${name}`;
+  throw new Error(`${name} is a secret of ${application}, so nothing was changed. ${ways}`);
 }
 
 /** Starts an app anew with its newest variables, unless it was stopped. */

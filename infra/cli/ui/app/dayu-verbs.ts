@@ -34,3 +34,9 @@ export function scalingTheWebServer(command: Command): void {
     if (command.getOptionValue('role') === undefined) command.setOptionValue('role', APP_ROLE);
   });
 }
+
+/** Makes `--times` the default. */
+export function withTimes(command: Command): void {
+  command.options.find(({ long }) => long === '--times')!.hideHelp();
+  command.option('--no-times', 'print the lines as they were written').setOptionValue('times', true);
+}

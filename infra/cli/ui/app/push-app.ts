@@ -3,10 +3,10 @@ import type { Client, WorkflowHandle } from '@temporalio/client';
 import { instanceForRelease } from '../../../../activities/ace/instance-for-release.ts';
 import { signedPush } from '../../../../activities/ace/push-signature.ts';
 import { type BuiltPackage, PUSH_WORKFLOW_TYPE, type Push, pushId, pushSchema } from '../../../../services/ace/contract.ts';
-import { appDescriptor } from '../../../../services/ace/core/app-descriptor.ts';
+import { appDescriptor, healthOf } from '../../../../services/ace/core/app-descriptor.ts';
 import { appNameOf } from '../../../../services/ace/core/app-name.ts';
 import { type AppPlan, detectApp } from '../../../../services/ace/core/detect-app.ts';
-import { type Application, applicationName } from '../../../../services/dayu/contract.ts';
+import { type Application, applicationName, healthPath } from '../../../../services/dayu/contract.ts';
 import { DESCRIPTOR_NAME } from '../../../../services/dayu/package/read-descriptor.ts';
 import { FEITIAN_QUEUE, SENT_PROGRAMS_DIRECTORY } from '../../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../../cluster/cluster-file.ts';
@@ -27,6 +27,8 @@ import { appRollout } from './roll-out.ts';
 export interface PushOptions {
   directory: string;
   name?: string;
+  /** A path, `none` or `default`. @default as in the last push */
+  health?: string | undefined;
   user: string;
   /** Of the cluster. */
   dir: string;
@@ -43,7 +45,9 @@ export interface Pushed extends BuiltPackage {
  * Sends the sources of an app, and starts the workflow that builds it and runs it as a new version.
  * @returns undefined if the command was interrupted. The workflow then goes on.
  */
-export async function pushApp({ directory, name, user, dir, say }: PushOptions): Promise<Pushed | undefined> {
+export async function pushApp({ directory, name, health, user, dir, say }: PushOptions): Promise<Pushed | undefined> {
+  if (health !== undefined && health !== 'default' && !healthPath.safeParse(health).success)
+    throw new UsageError(`--health must be a path such as /healthz, "none" or "default", not ${health}`);
   const sources = await findSources(directory);
   const plan = planOf(directory, sources);
   const app = name ?? (appNameOf(plan.name ?? '') || appNameOf(basename(resolve(directory))));
@@ -66,7 +70,7 @@ export async function pushApp({ directory, name, user, dir, say }: PushOptions):
     // Before the build, which takes longer.
     if (before && plan.release !== undefined)
       await instanceForRelease(before, plan.release, async () => (await instancesOf(member, app)).instances);
-    const descriptor = appDescriptor(app, version, plan);
+    const descriptor = appDescriptor(app, version, plan, health ?? healthOf(before?.releases[0]?.descriptor));
     const { archive, digest } = await packSources(directory, sources, plan, descriptor);
     const path = `pangu://${cluster.name}${SENT_PROGRAMS_DIRECTORY}/${digest}.tgz`;
     // Nobody uses an app yet that doesn't run, so no part of it has to be tried first.

@@ -18,6 +18,11 @@ const ADVICE: readonly [RegExp, (app: string) => string][] = [
       `Processes of an app must go on running. Take a command that ends out of the Procfile, and run it with: feitian dayu exec ${app} -- COMMAND`,
   ],
   [/StartFailed: /, (app) => `If it needs a variable, set it with: feitian app env ${app} NAME=VALUE. Or correct it and push again`],
+  [
+    /Unhealthy: web\b.*(GET \S+ answered|it answers worse)/,
+    (app) =>
+      `If it needs a variable or a database, use feitian app env ${app} NAME=VALUE or feitian app bind. If these answers are expected, push with --health none, or name another page with --health /PATH`,
+  ],
   [/Unhealthy: web\b/, () => 'An app must accept connections at the port in the variable PORT. Correct it and push again'],
 ];
 

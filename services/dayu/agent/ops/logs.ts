@@ -1,6 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import type { dayuAgentService } from '../../contract.ts';
+import type { Agent } from '../agent.ts';
 import { fileBytes, readBytes } from '../log-file.ts';
 import { placesOf } from '../places.ts';
 
@@ -13,10 +14,15 @@ export function createLogs(servicesDirectory: string): ServiceHandlers<typeof da
 }
 
 /** Returns the log of an instance since its last rotation. If there is no such instance or it has printed nothing, the log is empty. */
-export function createLog(servicesDirectory: string): ServiceHandlers<typeof dayuAgentService>['log'] {
-  return async ({ application, role, offset, length }) => {
+export function createLog(servicesDirectory: string, agent: Pick<Agent, 'marksOf'>): ServiceHandlers<typeof dayuAgentService>['log'] {
+  return async ({ application, role, offset, length, withMarks }) => {
     // Encode the role, because the request may contain a path instead of a name.
     const file = placesOf(servicesDirectory, application).log(encodeURIComponent(role));
-    return { body: { totalBytes: await fileBytes(file) }, attachment: await readBytes(file, offset, length) };
+    const [totalBytes, attachment] = [await fileBytes(file), await readBytes(file, offset, length)];
+    if (!withMarks) return { body: { totalBytes }, attachment };
+    const marks = (await agent.marksOf(application, encodeURIComponent(role))).filter(
+      ({ end }, i, all) => end > offset && (all[i - 1]?.end ?? 0) < offset + attachment.length,
+    );
+    return { body: { totalBytes, marks }, attachment };
   };
 }

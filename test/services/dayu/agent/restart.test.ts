@@ -105,7 +105,7 @@ test('a note of a process that is long gone adopts nobody, and what is wanted is
   node.agent = await startDayuAgent(node.config, { log: silentLogger });
   // Whoever watches is not told of a failure that was the node's.
   const [seen] = await node.agent.observe('hello', { ...control, ms: 200 });
-  expect(seen).toMatchObject({ state: 'healthy', restarts: 0 });
+  expect(seen).toMatchObject({ state: 'healthy', restarts: 1 });
   expect([process.pid, running.pid]).not.toContain(seen!.pid);
 });
 

@@ -1,0 +1,33 @@
+/** The part of a gate that asks a new instance for a page. */
+import { pause } from '../../base/pause.ts';
+import type { Instance } from '../contract.ts';
+import { statusOf } from './health.ts';
+
+const TRIES = 3;
+const PAUSE_MS = 500;
+const ANSWER_MS = 5_000;
+/** A server that says so may still be starting. */
+const UNAVAILABLE = 503;
+/** The answer of servers that know no GET. */
+const NOT_IMPLEMENTED = 501;
+
+/**
+ * A path that somebody chose must answer with 200 to 299. Otherwise `/` is asked, and only an error of the server counts: the service may have no such page.
+ * @returns the problem
+ */
+export async function askPage(
+  { application, ports }: Instance,
+  { path, withinMs, signal }: { path: string | undefined; withinMs: number; signal: AbortSignal },
+): Promise<string | undefined> {
+  const untilMs = performance.now() + withinMs;
+  // Frameworks refuse host names that they don't know, before the app's own code runs.
+  const request = { port: ports.http!, path: path ?? '/', headers: { host: `${application}.localhost` } };
+  for (let tries = 1; ; tries++) {
+    const status = await statusOf({ ...request, signal: AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]) }).catch(() => 0);
+    signal.throwIfAborted();
+    if (path === undefined ? status < 500 || status === NOT_IMPLEMENTED : status >= 200 && status <= 299) return undefined;
+    if (status === UNAVAILABLE ? performance.now() > untilMs : tries >= TRIES)
+      return `GET ${request.path} ${status === 0 ? 'got no answer' : `answered ${status}`}`;
+    await pause(PAUSE_MS, signal);
+  }
+}

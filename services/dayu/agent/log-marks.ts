@@ -1,0 +1,71 @@
+/**
+ * When the lines of an instance's log were written, and by which version. Processes write straight to their log, so the agent notes each second how long it is:
+ * one line of JSON in `<log>.marks`.
+ */
+import { appendFile, readFile, stat, writeFile } from 'node:fs/promises';
+import { type LogMark, logMarkSchema } from '../contract.ts';
+
+/** Five hours of a log that grows every second. At twice as many, the older half is forgotten. */
+const MARKS_KEPT = 18_000;
+
+export class LogMarks {
+  readonly #log: string;
+  #marks: Promise<LogMark[]>;
+  /** Those that may have written since the last mark. */
+  #versions = new Set<string>();
+
+  /** Call this before a process starts. */
+  constructor(log: string) {
+    this.#log = log;
+    this.#marks = this.#open().catch(() => []);
+  }
+
+  add(version: string): void {
+    this.#versions.add(version);
+  }
+
+  /** `running`: the versions that can write from now on. Marks that can't be stored stay in memory. @returns all marks */
+  mark(running: readonly string[]): Promise<LogMark[]> {
+    const versions = [...this.#versions];
+    this.#versions = new Set(running);
+    this.#marks = this.#marks.then(async (before) => {
+      const { size = 0, mtimeMs = 0 } = (await stat(this.#log).catch(() => undefined)) ?? {};
+      const end = before.at(-1)?.end ?? 0;
+      if (size === end) return before;
+      const mark = { end: size, atMs: Math.round(mtimeMs), versions };
+      // A shorter log was moved aside.
+      if (size < end) return await this.#replace(size > 0 ? [mark] : []);
+      if (before.length >= 2 * MARKS_KEPT)
+        return await this.#replace([{ end: before[MARKS_KEPT - 1]!.end, versions: [] }, ...before.slice(MARKS_KEPT), mark]);
+      before.push(mark);
+      await appendFile(`${this.#log}.marks`, textOf([mark])).catch(() => {});
+      return before;
+    });
+    return this.#marks;
+  }
+
+  async #open(): Promise<LogMark[]> {
+    const marks = await readMarks(this.#log);
+    if (marks.length > 0) return marks;
+    const { size } = await stat(this.#log);
+    return await this.#replace(size > 0 ? [{ end: size, versions: [] }] : []);
+  }
+
+  async #replace(marks: LogMark[]): Promise<LogMark[]> {
+    await writeFile(`${this.#log}.marks`, textOf(marks)).catch(() => {});
+    return marks;
+  }
+}
+
+const textOf = (marks: readonly LogMark[]): string => marks.map((mark) => `${JSON.stringify(mark)}\n`).join('');
+
+export async function readMarks(log: string): Promise<LogMark[]> {
+  const lines = (await readFile(`${log}.marks`, 'utf8').catch(() => '')).split('\n');
+  return lines.flatMap((line) => {
+    try {
+      return logMarkSchema.parse(JSON.parse(line));
+    } catch {
+      return []; // the end of the file, or a line that a crash has cut
+    }
+  });
+}

@@ -1,0 +1,40 @@
+/**
+ * Whether new instances answer clearly worse than those that ran when the rollout began. A rollback for nothing costs trust too, so a few requests decide
+ * nothing, and a difference must be larger than chance makes it.
+ */
+import type { InstanceAnswers } from '../answers-contract.ts';
+
+export const REQUESTS_MIN = 20;
+const ERRORS = { countMin: 5, moreShare: 0.05, standardErrors: 3 };
+/** A new process is slower at first, while it compiles code and fills caches. */
+const SLOWER = { times: 3, plusMs: 250 };
+
+type Counts = Pick<InstanceAnswers, 'requests' | 'errors' | 'medianMs'>;
+
+export function judgeAnswers(ofNew: readonly Counts[], ofOld: readonly Counts[]): { isWorse: boolean; text: string } {
+  const [now, before] = [together(ofNew), together(ofOld)];
+  if (now.requests < REQUESTS_MIN) return { isWorse: false, text: `answers not judged: ${now.requests} of ${REQUESTS_MIN} requests came` };
+  const isCompared = before.requests >= REQUESTS_MIN;
+  const isSlower = isCompared && now.medianMs > SLOWER.times * before.medianMs + SLOWER.plusMs;
+  const beside = isCompared ? `before: ${describe(before)}` : 'too few requests came before to compare';
+  return { isWorse: isSlower || failsMore(now, isCompared ? before : undefined), text: `${describe(now)}; ${beside}` };
+}
+
+function failsMore(now: Counts, before: Counts | undefined): boolean {
+  const more = now.errors / now.requests - (before ? before.errors / before.requests : 0);
+  if (now.errors < ERRORS.countMin || more <= ERRORS.moreShare) return false;
+  if (!before) return true;
+  const share = (now.errors + before.errors) / (now.requests + before.requests);
+  return more > ERRORS.standardErrors * Math.sqrt(share * (1 - share) * (1 / now.requests + 1 / before.requests));
+}
+
+/** The median is that of the instance in the middle, by requests. */
+function together(all: readonly Counts[]): Counts {
+  const requests = all.reduce((sum, each) => sum + each.requests, 0);
+  let passed = 0;
+  const middle = all.toSorted((a, b) => a.medianMs - b.medianMs).find((each) => (passed += each.requests) >= requests / 2);
+  return { requests, errors: all.reduce((sum, each) => sum + each.errors, 0), medianMs: middle?.medianMs ?? 0 };
+}
+
+const describe = ({ requests, errors, medianMs }: Counts): string =>
+  `${errors} of ${requests} requests got 5xx, median ${Math.round(medianMs)} ms`;

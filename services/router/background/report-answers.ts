@@ -1,0 +1,40 @@
+import { systemClock } from '../../base/clock.ts';
+import { newId } from '../../base/ids.ts';
+import type { Logger } from '../../base/log.ts';
+import { startLoop } from '../../base/loop.ts';
+import { ANSWERS_EVERY_MS, ANSWERS_PATH, ANSWERS_WANTED_PATH, type InstanceAnswers } from '../../dayu/answers-contract.ts';
+import { keepFollowing } from '../../nuwa/client.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
+import type { RecentAnswers } from '../core/recent-answers.ts';
+import { writeReport } from './write-report.ts';
+
+const KEPT_MS = 3_000;
+const IDLE_MS = 3_600_000;
+
+/** Tells the gates of rollouts in Nuwa how instances have answered. While no gate asks, it writes nothing. */
+export async function reportAnswers(
+  nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create'>,
+  { answers, signal, log }: { answers: RecentAnswers; signal: AbortSignal; log: Logger },
+): Promise<{ ended: Promise<unknown> }> {
+  const router = newId('router');
+  let wanted = new Set<string>();
+  const round = async (): Promise<number> => {
+    const applications = new Set([...wanted].map((path) => path.slice(ANSWERS_WANTED_PATH.length + 1).split('.')[0]!));
+    for (const application of applications) {
+      const report: InstanceAnswers[] = answers.of(application, performance.now());
+      if (report.length > 0) await writeReport(nuwa, `${ANSWERS_PATH}/${application}/${router}`, report, KEPT_MS);
+    }
+    return wanted.size > 0 ? ANSWERS_EVERY_MS : IDLE_MS;
+  };
+  const loop = startLoop({ name: 'answers', intervalMs: ANSWERS_EVERY_MS, signal, clock: systemClock, log, round });
+  const following = await keepFollowing(nuwa, ANSWERS_WANTED_PATH, {
+    signal,
+    log,
+    take(news) {
+      if (news.kind === 'snapshot') wanted = new Set(news.nodes.map(({ path }) => path));
+      else wanted[news.event.kind === 'deleted' ? 'delete' : 'add'](news.event.path);
+      loop.wake();
+    },
+  });
+  return { ended: Promise.all([loop.ended, following.ended]) };
+}

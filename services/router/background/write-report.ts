@@ -1,0 +1,13 @@
+import { hasCode } from '../../base/errors.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
+
+/** Writes a node that is deleted after `keptMs`, so that nothing stays of a router that has died. */
+export async function writeReport(nuwa: Pick<NuwaClient, 'set' | 'create'>, path: string, report: unknown, keptMs: number): Promise<void> {
+  const value = Buffer.from(JSON.stringify(report));
+  try {
+    await nuwa.set(path, value);
+  } catch (error) {
+    if (!hasCode(error, 'NoNode')) throw error;
+    await nuwa.create(path, value, { parents: true, ttlMs: keptMs });
+  }
+}

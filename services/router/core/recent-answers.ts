@@ -1,0 +1,45 @@
+/** The last answers of each instance, also of those that have left a short time ago. A rollout compares its new instances with them. */
+import type { Instance } from './services.ts';
+
+/** Enough to tell 5 % of errors from none. */
+const ANSWERS_KEPT = 500;
+/** A wave that begins later than this after the last old instance has left has nothing to compare with. */
+const LEFT_KEPT_MS = 60 * 60_000;
+
+interface Recent {
+  cameAtMs: number;
+  leftAtMs?: number;
+  count: number;
+  /** Durations, in a ring. Those of errors are negative. */
+  ms: number[];
+}
+
+export class RecentAnswers {
+  readonly #all = new Map<Instance, Recent>();
+
+  /** Call this after instances came or left. */
+  follow(instances: Iterable<Instance>, nowMs: number): void {
+    const present = new Set(instances);
+    for (const instance of present) if (!this.#all.has(instance)) this.#all.set(instance, { cameAtMs: nowMs, count: 0, ms: [] });
+    for (const [instance, recent] of this.#all) {
+      if (present.has(instance)) continue;
+      recent.leftAtMs ??= nowMs;
+      if (nowMs - recent.leftAtMs > LEFT_KEPT_MS) this.#all.delete(instance);
+    }
+  }
+
+  note(instance: Instance, status: number, ms: number): void {
+    const recent = this.#all.get(instance);
+    if (recent) recent.ms[recent.count++ % ANSWERS_KEPT] = status >= 500 ? -1 - ms : ms;
+  }
+
+  of(application: string, nowMs: number) {
+    return [...this.#all]
+      .filter(([instance, { count }]) => instance.application === application && count > 0)
+      .map(([{ role, host, port, pid }, { cameAtMs, leftAtMs = nowMs, ms }]) => {
+        const good = ms.filter((each) => each >= 0).sort((a, b) => a - b);
+        const counts = { requests: ms.length, errors: ms.length - good.length, medianMs: good[good.length >> 1] ?? 0 };
+        return { role, host, port, pid, cameAgoMs: nowMs - cameAtMs, leftAgoMs: nowMs - leftAtMs, ...counts };
+      });
+  }
+}
