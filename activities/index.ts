@@ -53,10 +53,19 @@ import { createRepairStep } from './pangu/repair-step.ts';
 import { createRdsActivities } from './rds/index.ts';
 import type { createPrepareDatabaseNode } from './rds/prepare-node.ts';
 import type { RdsServices } from './rds/services.ts';
+import { createRemedyActivities, type RemedyServices } from './shennong/remedy.ts';
 
 /** Activities on the task queue `feitian`. Any worker can run them. */
 export function createActivities(
-  services: FuxiServices & DayuServices & NodeServices & BackupServices & OssServices & AceServices & OdpsServices & RdsServices,
+  services: FuxiServices &
+    DayuServices &
+    NodeServices &
+    BackupServices &
+    OssServices &
+    AceServices &
+    OdpsServices &
+    RdsServices &
+    RemedyServices,
 ) {
   return {
     planJob: createPlanJob(services),
@@ -104,6 +113,7 @@ export function createActivities(
     ossStep: createOssStep(services),
     planQuery: createPlanQuery(services),
     ...createRdsActivities(services),
+    ...createRemedyActivities(services),
   };
 }
 export type Activities = ReturnType<typeof createActivities>;
@@ -116,4 +126,6 @@ export interface NodeActivities {
   removeApplication: ReturnType<typeof createRemoveApplication>;
   observe: ReturnType<typeof createObserve>;
   prepareDatabaseNode: ReturnType<typeof createPrepareDatabaseNode>;
+  /** Deletes logs that nothing has written to for this long. @returns their bytes */
+  cleanLogs(request: { olderThanMs: number }): Promise<number>;
 }

@@ -1,4 +1,5 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
+import { TUBO_METRICS } from '../services/fuxi/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../services/shennong/metrics.ts';
 import { board, choice, type Settings } from './board.ts';
 import { PROCESS_METRICS } from './foreign.ts';
@@ -86,6 +87,16 @@ export function nodesDashboard(settings: Settings): Dashboard {
         unit: 's',
         limits: { orange: 0.1, red: 1 },
         queries: [{ expression: max(series(PROCESS_METRICS.eventLoopLagSeconds, HERE), 'role', 'node'), legend: PROCESS }],
+      }),
+      graph({
+        title: 'Sick nodes and processes that hang',
+        description:
+          '1 for a node where attempts fail or the disk is very slow, and for a process that has lost its session and does not answer.',
+        unit: 'short',
+        queries: [
+          { expression: max(series(TUBO_METRICS.sick, HERE), 'node'), legend: '{{node}} is sick' },
+          { expression: max(series(SHENNONG_METRICS.hangs), 'role', 'node'), legend: `${PROCESS} hangs` },
+        ],
       }),
     ],
   });

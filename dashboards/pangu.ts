@@ -142,6 +142,13 @@ export function panguDashboard(settings: Settings): Dashboard {
         queries: [{ expression: series(CHUNK.diskQueue, HERE), legend: '{{node}} {{disk}}' }],
       }),
       graph({
+        title: 'Checks of disks',
+        description: 'How long each disk took for its last small synced write. A disk that stays above 2 s is taken out.',
+        unit: 's',
+        limits: { red: 2 },
+        queries: [{ expression: series(CHUNK.diskCheckSeconds, HERE), legend: '{{node}} {{disk}}' }],
+      }),
+      graph({
         title: 'Random files',
         description:
           'Disk space that chunks of random files use on each node, and the size of the journal that a restart must replay, which is at most 64 MiB.',

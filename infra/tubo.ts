@@ -1,4 +1,5 @@
 import { Worker } from '@temporalio/worker';
+import { beating } from '../activities/beating.ts';
 import { createDeploy } from '../activities/dayu/deploy.ts';
 import { createLeaveTubo } from '../activities/dayu/leave-tubo.ts';
 import { createObserve } from '../activities/dayu/observe.ts';
@@ -13,6 +14,7 @@ import { startDayuAgent } from '../services/dayu/agent/server.ts';
 import { tuboQueue } from '../services/fuxi/contract.ts';
 import { startTubo, type Tubo } from '../services/fuxi/tubo/server.ts';
 import { tellNode } from '../services/shennong/client.ts';
+import { clearOldLogs } from './cluster/limit-logs.ts';
 import { databasePrograms } from './setup/database-programs.ts';
 import { connectWorker } from './temporal/connect-worker.ts';
 import { runUntilStopped } from './temporal/run-worker.ts';
@@ -47,6 +49,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     observe: createObserve(agent),
     leaveTubo: createLeaveTubo(tubo),
     prepareDatabaseNode: createPrepareDatabaseNode(databasePrograms(node.id)),
+    cleanLogs: ({ olderThanMs }) => beating(() => clearOldLogs(config.dataDir, Date.now() - olderThanMs)),
   };
   const worker = await Worker.create({
     connection,

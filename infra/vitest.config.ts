@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from './test-order.ts';
 
-/** Tests of whole clusters: each starts a dozen processes, which keep most of two cores busy. */
+/** Tests of whole clusters: each starts a dozen processes. */
 const CLUSTERS = 'test/cluster/**/*.test.ts';
 
 export default defineConfig({
@@ -15,10 +15,15 @@ export default defineConfig({
         extends: true,
         test: { name: 'rooms', include: ['test/**/*.test.ts'], exclude: [CLUSTERS], maxWorkers: availableParallelism() + 1 },
       },
-      // `npm run test:clusters`
+      // `npm run test:clusters`. Many of them wait for timeouts, so two run at a time also on two cores.
       {
         extends: true,
-        test: { name: 'clusters', include: [CLUSTERS], maxWorkers: Math.ceil(availableParallelism() / 2), sequence: { groupOrder: 1 } },
+        test: {
+          name: 'clusters',
+          include: [CLUSTERS],
+          maxWorkers: Math.max(2, Math.ceil(availableParallelism() / 2)),
+          sequence: { groupOrder: 1 },
+        },
       },
     ],
     sequence: { sequencer: LongestFirst },

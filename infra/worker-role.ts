@@ -11,6 +11,8 @@ export const workerRole = {
     { resource: at('pangu'), operations: ['read', 'write', 'admin'] },
     { resource: at('fuxi'), operations: ['read', 'write', 'run', 'admin'] },
     { resource: at('dayu'), operations: ['read', 'write', 'run', 'admin'] },
+    // For remedies.
+    { resource: at('shennong'), operations: ['read'] },
     { resource: at('zhongkui', 'revoked'), operations: ['write'] },
   ],
   load: async () => (await import('./worker.ts')).start,

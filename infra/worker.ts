@@ -19,6 +19,7 @@ import { MASTER_SERVICE, masterService } from '../services/pangu/master-contract
 import { SHENNONG_SERVICE, shennongService } from '../services/shennong/contract.ts';
 import { startReportingBackups } from './backup/report-backups.ts';
 import { createBackupSources } from './backup/sources.ts';
+import { launchersProcesses } from './cluster/launchers-processes.ts';
 import { createNodeProvider } from './node-provider.ts';
 import { startCaringForDatabases } from './temporal/care-for-databases.ts';
 import { startCleaningEndedJobs } from './temporal/clean-ended-jobs.ts';
@@ -30,6 +31,7 @@ import { startDailyOssWork } from './temporal/daily-oss-work.ts';
 import { runUntilStopped } from './temporal/run-worker.ts';
 import { isRunning } from './temporal/running-workflows.ts';
 import { prepareRuntime } from './temporal/runtime.ts';
+import { startRemedies } from './temporal/start-remedies.ts';
 import { traceActivities } from './temporal/trace.ts';
 import { startWantedRepairs } from './temporal/wanted-repairs.ts';
 import { workflowBundle } from './workflow-bundle.ts';
@@ -66,6 +68,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const submitters = config.requireSubmitter ? { guard: config.guard!, cluster } : undefined;
   const ossWork = member.kuafu.service(ossWorkService, `nuwa://${cluster}/${OSS_SERVICE}/`);
   const dayuMaster = member.kuafu.service(dayuMasterService, `nuwa://${cluster}/${DAYU_MASTER_SERVICE}/`);
+  const shennong = member.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`);
   const sharedDirectories = config.sharedDirectories ?? [];
   const storage = { pangu, objects: async () => connectObjects(member.kuafu, cluster) };
   const worker = await createWorker(
@@ -83,7 +86,8 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       ossFiles: member.kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`),
       ossWork,
       odps: member.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),
-      shennong: member.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`),
+      shennong,
+      supervised: launchersProcesses(process.env.FEITIAN_DIR),
       backupSources,
       kuafu: member.kuafu,
       nuwaServers: config.nuwa,
@@ -98,6 +102,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const backups = startReportingBackups({ nuwa: member.nuwa, client, log });
   const cleaning = [
     startCaringForDatabases({ nuwa: member.nuwa, kuafu: member.kuafu, pangu, client, log }),
+    startRemedies({ shennong, client, log }),
     startDailyOssWork({ ossWork, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
     startCleaningFailedJobs({ pangu, log }),

@@ -20,3 +20,4 @@ export { rdsChange, rdsSwitchover } from './rds/change.ts';
 export { rdsCreate, rdsRestore } from './rds/create.ts';
 export { rdsRemove } from './rds/remove.ts';
 export { rdsUpgrade } from './rds/upgrade.ts';
+export { shennongRemedy } from './shennong/remedy.ts';

@@ -1,5 +1,6 @@
 import { DAYU_AGENT_METRICS, DAYU_MASTER_METRICS } from '../../services/dayu/metrics.ts';
-import { max, not, series, sum } from '../promql.ts';
+import { ROUTER_METRICS } from '../../services/router/metrics.ts';
+import { like, max, not, rate, series, sum, unlike } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
 /** Longer than a careful rollout with a few waves takes. Rollouts that wait for a person should cause an alert too. */
@@ -7,13 +8,30 @@ const STUCK_SECONDS = 1800;
 /** With the pauses before a restart, a process that always crashes at its start ends about 30 times in this time. */
 const CRASHES = { window: '15m', most: 4 };
 
+const NOT_HEALTHY = sum(
+  series(DAYU_AGENT_METRICS.instances, { state: unlike('healthy|stopping') }),
+  'application',
+  'service',
+  'version',
+  'node',
+);
+
+const OF_SERVICES = { application: not('') };
+const byService = (expression: string): string => sum(expression, 'application', 'service');
+const requests = (status: string): string => byService(rate(ROUTER_METRICS.requests, { ...OF_SERVICES, status: like(status) }, '1m'));
+/** `offset`: such as ` offset 10m`. */
+const meanSeconds = (window: string, offset = ''): string =>
+  ['_sum', '_count']
+    .map((part) => byService(`rate(${series(ROUTER_METRICS.requestSeconds, OF_SERVICES, part)}[${window}]${offset})`))
+    .join(' / ');
+
 export const dayuAlerts: AlertGroup = {
   name: 'feitian-dayu',
   alerts: [
     {
       name: 'ServiceUnhealthy',
-      expression: `${sum(`last_over_time(${series(DAYU_AGENT_METRICS.instances, { state: not('healthy') })}[2m])`, 'application', 'service')} > 0`,
-      for: '3m',
+      // For nine tenths of three minutes. Rollouts in a row, and the nodes of a long one, each count by themselves.
+      expression: sum(`${NOT_HEALTHY} and count_over_time((${NOT_HEALTHY})[3m:5s]) >= 33`, 'application', 'service'),
       severity: 'warning',
       summary: '{{ $value }} instances of {{ $labels.service }} of {{ $labels.application }} are not healthy',
       description:
@@ -26,6 +44,26 @@ export const dayuAlerts: AlertGroup = {
       summary: '{{ $labels.service }} of {{ $labels.application }} ends by itself again and again',
       description:
         'Its processes ended {{ $value | humanize }} times within 15 minutes. Each is started again, after longer and longer pauses of up to 30 s.',
+    },
+    {
+      name: 'ServiceFailing',
+      // At least three errors a minute. The time is longer than the window, so that one short burst, as of a version that is rolled back, is no alert.
+      expression: `${requests('5xx')} / ${requests('[2-5]xx')} > 0.05 and ${requests('5xx')} > 0.05`,
+      for: '90s',
+      severity: 'critical',
+      summary: '{{ $value | humanizePercentage }} of the requests to {{ $labels.service }} of {{ $labels.application }} get status 5xx',
+      description:
+        'The service answers with errors, or the router does because no instance is healthy. Nothing is rolled back by itself once a rollout has ended.',
+    },
+    {
+      name: 'ServiceSlow',
+      // Services differ too much for one limit, so each is compared with its own past.
+      expression: `${meanSeconds('2m')} > 1 and ${meanSeconds('2m')} > 3 * ${meanSeconds('6h', ' offset 10m')} and ${requests('[2-5]xx')} > 0.2`,
+      for: '3m',
+      severity: 'warning',
+      summary: 'Requests to {{ $labels.service }} of {{ $labels.application }} take {{ $value | humanizeDuration }} on average',
+      description:
+        'That is more than three times as long as in the hours before. The service is overloaded, or waits for something that is slow.',
     },
     {
       name: 'VolumeNotCopied',

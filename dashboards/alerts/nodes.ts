@@ -1,6 +1,7 @@
+import { TUBO_METRICS } from '../../services/fuxi/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../../services/shennong/metrics.ts';
 import { ALERTMANAGER_METRICS, PROMETHEUS_METRICS } from '../foreign.ts';
-import { part, series } from '../promql.ts';
+import { max, part, series } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
 const FREE = series(NODE_METRICS.diskBytes, { kind: 'free' });
@@ -28,6 +29,25 @@ export const nodeAlerts: AlertGroup = {
       summary: '{{ with $labels.role }}{{ . }}{{ else }}{{ $labels.job }}{{ end }} at {{ $labels.instance }} does not answer',
       description:
         'It is registered in Nuwa, but Prometheus could not read its metrics for a minute: it hangs, or there is a network problem. It has not died, because then its registration would be gone.',
+    },
+    {
+      name: 'ProcessHangs',
+      expression: `${max(series(SHENNONG_METRICS.hangs), 'role', 'node', 'host', 'pid')} > 0`,
+      for: '20s',
+      severity: 'critical',
+      summary: '{{ $labels.role }} hangs: process {{ $labels.pid }} on {{ $labels.host }}',
+      description:
+        'It has lost its session in Nuwa, and does not answer at its open port. The cluster treats it as dead. A remedy, or systemd, restarts it.',
+    },
+    {
+      name: 'NodeSick',
+      // A node whose attempts fail rests for a minute, and is then tried again. So the value goes up and down.
+      expression: `${max(`avg_over_time(${series(TUBO_METRICS.sick)}[4m])`, 'node')} > 0.5`,
+      for: '2m',
+      severity: 'warning',
+      summary: 'Jobs fail on {{ $labels.node }}, or its disk is very slow',
+      description:
+        'For minutes, attempts of several jobs have failed there in a row, or small writes have taken seconds. A remedy drains the node.',
     },
     {
       name: 'MessagesNotSent',

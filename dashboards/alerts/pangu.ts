@@ -15,6 +15,16 @@ export const panguAlerts: AlertGroup = {
         'The chunk server continues with its other disks. The chunks on this disk are copied from other nodes, unless it had their last replica.',
     },
     {
+      name: 'DiskSlow',
+      // Disks are checked every 30 s. A busy one needs some hundred milliseconds.
+      expression: `${max(series(PANGU_CHUNK_METRICS.diskCheckSeconds), 'node', 'disk')} > 2`,
+      for: '5m',
+      severity: 'warning',
+      summary: 'The disk {{ $labels.disk }} of {{ $labels.node }} needs {{ $value | humanizeDuration }} for a small write',
+      description:
+        'It has been so slow for five minutes. Each write with a replica there waits for it. A remedy moves its chunks to other disks.',
+    },
+    {
       name: 'StorageMismatch',
       expression: `${max(series(PANGU_HEALING_METRICS.storageMisfits), 'part')} > 0`,
       severity: 'critical',

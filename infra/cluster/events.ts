@@ -38,3 +38,6 @@ export interface ClusterStatus {
   build?: string;
   processes: ProcessStatus[];
 }
+
+/** The first step of a launcher that adopts the processes of a dead one. */
+export const TAKE_OVER_STEP = 'take over';

@@ -7,6 +7,8 @@
  *
  * For an upgrade, the launcher of the new version takes the running cluster over from the old one. If a step fails, it brings the old processes back, and a
  * launcher of the old version takes over again.
+ *
+ * If the launcher before was killed, this one adopts its processes (adoption.ts). If that fails, they go on as they were.
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -19,15 +21,17 @@ import { acquireLock } from '../../services/base/file-lock.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { processStartTime } from '../../services/base/process.ts';
 import { stopPrograms } from '../../services/base/run-program.ts';
+import { quantity } from '../../services/base/units.ts';
 import { switchArchive } from '../backup/archive/switch.ts';
 import { copyTemporal } from '../backup/copy-temporal.ts';
 import { assertNotRestoring } from '../backup/restored-file.ts';
 import { ClusterError } from '../errors.ts';
 import { VERSION } from '../version.ts';
 import { ensureAccessKeys } from './access-keys.ts';
+import { Adoption, settingsOf } from './adoption.ts';
 import type { ClusterInfo } from './cluster-file.ts';
 import { type ControlRequest, serveControl } from './control.ts';
-import type { ClusterStatus, LauncherEvent } from './events.ts';
+import { type ClusterStatus, type LauncherEvent, TAKE_OVER_STEP } from './events.ts';
 import { callDirectly, forgetPostgresSettings } from './foreign-settings.ts';
 import { definedOf, type HandOver, specOf, takeOver } from './hand-over.ts';
 import { Identities } from './identities.ts';
@@ -78,7 +82,11 @@ export async function runLauncher(request: LaunchRequest): Promise<number> {
     tellStarter({ kind: 'occupied' });
     return 0;
   }
-  return await new Launcher(layout, request.shape).run();
+  const adoption = await Adoption.find(await readRecord(layout.recordFile), { dir: layout.dir, build: BUILD });
+  if (!adoption) return await new Launcher(layout, request.shape).run();
+  adoption.useSettings();
+  await takeOverPorts(adoption.record.ports);
+  return await new Launcher(layout, { ...adoption.record.ready.shape, attached: request.shape.attached }, undefined, adoption).run();
 }
 
 /** The process that started us may have exited; then the message is not needed. */
@@ -96,20 +104,25 @@ class Launcher {
   /** Only while the launcher upgrades a cluster. */
   #upgrade: Upgrade | undefined;
   readonly #before: HandOver | undefined;
+  /** Only while the launcher adopts the processes of a dead one. */
+  #adoption: Adoption | undefined;
   #state: ClusterStatus['state'] = 'starting';
   #cluster: StartedCluster | undefined;
   #nodes: NodeChanges | undefined;
   readonly #ready = deferred();
   readonly #stopping = new AbortController();
   readonly #stopped = deferred();
+  #isDownWanted = false;
 
   /** `before`: from the launcher whose cluster this one takes over. */
-  constructor(layout: Layout, shape: ClusterShape, before?: HandOver) {
+  constructor(layout: Layout, shape: ClusterShape, before?: HandOver, adoption?: Adoption) {
     this.#layout = layout;
     this.#shape = shape;
     this.#before = before;
+    this.#adoption = adoption;
+    for (const port of adoption?.record.ports ?? []) this.#ports.add(port);
     // The processes of one cluster have the same id, whichever launcher has started them.
-    this.#launchId = before?.launchId ?? randomUUID();
+    this.#launchId = before?.launchId ?? adoption?.record.launchId ?? randomUUID();
     Object.assign(process.env, before?.env, { ...(BUILD ? { FEITIAN_BUILD: BUILD } : {}), [LAUNCH_ID_VARIABLE]: this.#launchId });
     // The temporary directory of a shell or a login can be gone when the cluster starts again.
     if (process.env.TMPDIR && !existsSync(process.env.TMPDIR)) delete process.env.TMPDIR;
@@ -144,6 +157,7 @@ class Launcher {
         this.#stop('the start failed');
       }
     }
+    if (this.#adoption && !this.#isDownWanted) return await this.#leaveRunning(control);
     return (await this.#takeDown(control)) ? exitCode : 1;
   }
 
@@ -163,7 +177,12 @@ class Launcher {
     const layout = this.#layout;
     assertNotRestoring(layout.dir);
     const upgrade = this.#upgrade;
-    const old = upgrade ? undefined : await readRecord(layout.recordFile);
+    const adoption = this.#adoption;
+    if (adoption) {
+      const detail = `${quantity(adoption.left.length, 'process', 'processes')} still running; the cluster keeps the options of its start`;
+      tellStarter({ kind: 'step', step: TAKE_OVER_STEP, ms: 0, detail });
+    }
+    const old = upgrade || adoption ? undefined : await readRecord(layout.recordFile);
     if (old) {
       await rm(layout.clusterFile, { force: true }); // nobody will answer at its addresses
       await this.#step('clean up leftovers', () => clearLeftovers(layout, old));
@@ -191,14 +210,17 @@ class Launcher {
         this.#log.info({ step, detail }, 'cluster.left_out');
         tellStarter({ kind: 'step', step, ms: 0, detail, leftOut: true });
       },
+      isRunning: upgrade !== undefined || adoption !== undefined,
       upgrades: upgrade !== undefined,
       start: async (planned) => {
         this.#stopping.signal.throwIfAborted();
         const spec = withBuild(planned);
-        await (this.#upgrade ? this.#upgrade.start(spec) : this.#supervisor.start(spec));
+        if (this.#adoption) await this.#adoption.start(this.#supervisor, spec);
+        else await (this.#upgrade ? this.#upgrade.start(spec) : this.#supervisor.start(spec));
       },
     });
     await upgrade?.removeOthers();
+    await adoption?.endOthers();
     if (upgrade) await identities.keepAdmin();
     this.#stopping.signal.throwIfAborted();
     this.#cluster = cluster;
@@ -220,7 +242,7 @@ class Launcher {
     await cluster.markTemporal();
     this.#keepRenewing('cluster.temporal_not_marked', MARK_MS, () => cluster.markTemporal());
     if (!nodes) writeNodes(layout.nodesFile, this.#shape.nodes);
-    this.#upgrade = undefined;
+    this.#upgrade = this.#adoption = undefined;
     this.#state = 'ready';
     this.#writeDown();
     this.#log.info({}, 'cluster.ready');
@@ -288,6 +310,15 @@ class Launcher {
     this.#ready.reject(this.#stopping.signal.reason);
   }
 
+  /** Ends this launcher, and leaves the cluster without one, as it was found. @returns the exit code */
+  async #leaveRunning(control: Server): Promise<number> {
+    this.#writeDown();
+    control.close();
+    await rm(this.#layout.lockFile, { force: true });
+    this.#log.warn({}, 'cluster.left_running');
+    return 1;
+  }
+
   /** @returns whether everything was cleaned up */
   async #takeDown(control: Server): Promise<boolean> {
     const layout = this.#layout;
@@ -295,6 +326,7 @@ class Launcher {
     try {
       await rm(layout.clusterFile, { force: true });
       stopPrograms();
+      await this.#adoption?.endOthers();
       await this.#supervisor.stopAll(GRACE_MS);
       await killContainers(layout);
       await verifyNothingLeft(layout, this.#record());
@@ -327,7 +359,10 @@ class Launcher {
 
   #record(): LauncherRecord {
     const ports = [...this.#ports, ...(this.#upgrade ? this.#before!.ports : [])];
-    return { launchId: this.#launchId, ports, processes: this.#supervisor.started() };
+    const processes = [...this.#supervisor.started(), ...(this.#adoption?.left ?? [])];
+    const record = { launchId: this.#launchId, ports, processes };
+    if (this.#isDownWanted || (!this.#adoption && this.#state !== 'ready')) return record;
+    return { ...record, ready: { dir: this.#layout.dir, build: BUILD, shape: this.#shape, settings: settingsOf(definedOf(process.env)) } };
   }
 
   /** Waits until the cluster is ready. Fails when it is stopping. */
@@ -395,6 +430,7 @@ class Launcher {
         return handOver;
       }
       case 'stop':
+        this.#isDownWanted = true;
         this.#stop('requested');
         return await this.#stopped.promise;
     }

@@ -30,12 +30,16 @@ export const LAUNCH_ID_VARIABLE = 'FEITIAN_LAUNCH_ID';
 
 /** Stops the processes of a dead launcher, in the usual order. Errors: Leftovers. */
 export async function clearLeftovers(layout: Layout, record: LauncherRecord): Promise<void> {
-  for (const tier of [...new Set(record.processes.map(({ stopTier }) => stopTier))].sort((a, b) => a - b)) {
-    const ours = record.processes.filter(({ stopTier }) => stopTier === tier);
-    await Promise.all(ours.map((process) => end(process, process.stopSignal)));
-  }
+  await endProcesses(record.processes);
   await killContainers(layout);
   await verifyNothingLeft(layout, record);
+}
+
+export async function endProcesses(processes: LauncherRecord['processes']): Promise<void> {
+  for (const tier of [...new Set(processes.map(({ stopTier }) => stopTier))].sort((a, b) => a - b)) {
+    const ours = processes.filter(({ stopTier }) => stopTier === tier);
+    await Promise.all(ours.map((process) => end(process, process.stopSignal)));
+  }
 }
 
 async function end(process: ProcessIdentity, stopSignal: NodeJS.Signals): Promise<void> {

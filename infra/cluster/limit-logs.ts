@@ -47,8 +47,23 @@ export async function limitLogs(dir: string, bytesMax: number = LOGS_BYTES_MAX):
     left -= log.bytes;
     if (left >= 0) continue;
     if (older.includes(log)) await rm(log.path, { force: true });
-    else await clearAttempt(log.path, bytesMax);
+    else await clearAttempt(log.path, `the cluster's logs had reached their limit of ${formatBytes(bytesMax)}`);
   }
+}
+
+/** A log that is shorter takes one block of the disk, as the line does that would replace it. */
+const BLOCK_BYTES = 4_096;
+
+/** Frees space on one node: removes the logs of attempts, and the older parts of services' logs, that have not changed since then. @returns their bytes */
+export async function clearOldLogs(tubo: string, beforeMs: number): Promise<number> {
+  const services = servicesDirectory(tubo);
+  const ofServices = await filesIn((await namesIn(services)).map((application) => placesOf(services, application).logs));
+  const isOld = ({ changedMs, bytes }: LogFile): boolean => changedMs < beforeMs && bytes > BLOCK_BYTES;
+  const older = ofServices.filter((log) => log.path.endsWith('.log.1') && isOld(log));
+  const ofJobs = (await attemptLogs([join(tubo, 'logs')])).filter(isOld);
+  for (const { path } of older) await rm(path, { force: true });
+  for (const { path } of ofJobs) await clearAttempt(path, 'the disk of its node was almost full');
+  return [...older, ...ofJobs].reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** Lines that are written between the copy and the end are lost: those of about a millisecond. If the disk is full, the copy is lost too. */
@@ -60,9 +75,9 @@ async function moveAside(log: string, bytesMax: number): Promise<void> {
 }
 
 /** Leaves a line, because an attempt without a log is one that printed nothing. */
-async function clearAttempt(log: string, bytesMax: number): Promise<void> {
-  await writeFile(log, `[this log was removed, because the cluster's logs had reached their limit of ${formatBytes(bytesMax)}]\n`);
+async function clearAttempt(log: string, because: string): Promise<void> {
   await rm(`${log}.end`, { recursive: true, force: true });
+  await writeFile(log, `[this log was removed, because ${because}]\n`);
 }
 
 /** One entry for each attempt, with all parts of its log. */

@@ -30,6 +30,8 @@ export type Monitoring = { [Program in MonitoringProgram]?: string };
 export interface Watched {
   /** `host:port` of Shennong's HTTP interface. */
   shennong: string;
+  /** From `monitoringPlace`. Shennong needs it before Prometheus starts. */
+  prometheus: string;
   temporal: { namespace: string; ui?: string };
   env: Readonly<Record<string, string | undefined>>;
 }
@@ -57,7 +59,7 @@ export async function startMonitoring(context: StartContext, watched: Watched): 
 }
 
 async function startAlertmanager(context: StartContext, { shennong, env }: Watched, { path, version }: FoundMonitoring): Promise<string> {
-  const { directory, port, url } = await placeOf(context, 'alertmanager');
+  const { directory, port, url } = await monitoringPlace(context, 'alertmanager');
   const config = join(directory, 'alertmanager.yml');
   const people = await readNotify(join(directory, NOTIFY_FILE));
   if (people)
@@ -76,11 +78,11 @@ async function startAlertmanager(context: StartContext, { shennong, env }: Watch
 
 async function startPrometheus(
   context: StartContext,
-  { shennong, env }: Watched,
+  { shennong, prometheus: url, env }: Watched,
   { path, version }: FoundMonitoring,
   alertmanager: string | undefined,
 ): Promise<string> {
-  const { directory, port, url } = await placeOf(context, 'prometheus');
+  const [directory, { port }] = [context.layout.dataOf('prometheus'), new URL(url)];
   const { writeRules } = await import('../../dashboards/rules.ts');
   const config = join(directory, 'prometheus.yml');
   const rules = await writeRules(join(directory, 'rules.yaml'));
@@ -112,7 +114,7 @@ async function startGrafana(
     );
     return undefined;
   }
-  const { directory, port, url } = await placeOf(context, 'grafana');
+  const { directory, port, url } = await monitoringPlace(context, 'grafana');
   const { writeDashboards } = await import('../../dashboards/write.ts');
   const { namespace, ui } = temporal;
   await writeDashboards(directory, { prometheusUrl: prometheus, temporalNamespace: namespace, ...(ui ? { temporalUi: ui } : {}) });
@@ -169,7 +171,7 @@ async function start({ layout, step, start }: StartContext, { url, version, read
   );
 }
 
-async function placeOf({ layout, shape, ports }: StartContext, what: MonitoringProgram) {
+export async function monitoringPlace({ layout, shape, ports }: StartContext, what: MonitoringProgram) {
   const directory = layout.dataOf(what);
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const port = await settledPort(layout.portsFile, shape.ports, what, what);

@@ -30,6 +30,8 @@ export interface PlanInput {
   databaseUrl?: string;
   /** Additional targets that Shennong gives to Prometheus. */
   scrape?: string;
+  /** Where Prometheus will listen, if it is installed. */
+  prometheus?: string;
 }
 
 /** The key in `ports` of the port for a role's clients. */
@@ -97,7 +99,7 @@ export function placeSpec(input: PlanInput, { name, roles, node }: Place): Proce
       ...(roles.includes('tubo') && shape.fence ? { FEITIAN_FENCE: 'on' } : {}),
       ...(shape.sharedDirectories?.length ? { FEITIAN_SHARED_DIRECTORIES: shape.sharedDirectories.join(',') } : {}),
       ...(roles.includes('odps') ? { UV_THREADPOOL_SIZE: `${THREADS_OF_SQL}` } : {}),
-      ...(roles.includes('shennong') ? { FEITIAN_SCRAPE: input.scrape } : {}),
+      ...(roles.includes('shennong') ? { FEITIAN_SCRAPE: input.scrape, FEITIAN_PROMETHEUS: input.prometheus } : {}),
       ...Object.fromEntries(roles.flatMap((each) => endpointVariable(each, ports))),
       ...(node && roles.includes('pangu-chunk') ? disksEnv(input, node.id) : {}),
       ...(node

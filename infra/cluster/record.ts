@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
+import type { ClusterShape } from './options.ts';
 import { writePrivateFile } from './private-file.ts';
 
 /**
@@ -17,9 +18,19 @@ const recordSchema = z.object({
       stopSignal: z.enum(['SIGTERM', 'SIGINT']),
       /** Processes with lower numbers are stopped first. */
       stopTier: z.number().int(),
+      address: z.string().optional(),
     }),
   ),
   ports: z.array(z.number().int()),
+  /** What the next launcher needs to adopt the processes. Absent while the cluster starts, stops or is upgraded. */
+  ready: z
+    .object({
+      dir: z.string(),
+      build: z.string().optional(),
+      shape: z.custom<ClusterShape>((shape) => typeof shape === 'object' && shape !== null),
+      settings: z.record(z.string(), z.string()),
+    })
+    .optional(),
 });
 export type LauncherRecord = z.infer<typeof recordSchema>;
 

@@ -17,7 +17,9 @@ export interface StartContext {
   step<T>(name: string, work: () => Promise<T>, detail?: (result: T) => string | undefined): Promise<T>;
   /** Reports that something optional is missing, and how to get it. */
   note(name: string, detail: string): void;
-  /** The cluster is running, and `start` replaces its processes. So they start one after the other, each before those that use it. @default false */
+  /** The cluster is running already, so its parts are known to belong together. */
+  isRunning: boolean;
+  /** `start` replaces running processes. So they start one after the other, each before those that use it. */
   upgrades: boolean;
   /** Starts a process. Resolves when it is ready. */
   start(spec: ProcessSpec): Promise<void>;

@@ -35,7 +35,7 @@ import { checkExistingTemporal } from './existing-temporal.ts';
 import { originalOf, settleHome } from './home-file.ts';
 import type { Layout } from './layout.ts';
 import { LAUNCH_ID_VARIABLE } from './leftovers.ts';
-import { type Monitoring, startMonitoring } from './monitoring.ts';
+import { type Monitoring, monitoringPlace, startMonitoring } from './monitoring.ts';
 import { leaderLast } from './nuwa-group.ts';
 import {
   type NuwaServer,
@@ -84,17 +84,17 @@ export interface StartedCluster {
 type ClusterNode = ClusterShape['nodes'][number];
 
 export async function startEverything(context: StartContext): Promise<StartedCluster> {
-  const { layout, shape, step, tls, upgrades } = context;
+  const { layout, shape, step, tls, upgrades, isRunning } = context;
   const inOrder = upgrades ? oneByOne : allAtOnce;
   const env = ownEnvironment(context.launchId);
   const places = placesOf(shape);
   await makePrivateDirectories(layout, places, shape);
   await ownPassword(layout.httpTokenFile);
   const hasBegun = (await readNuwaServers(layout.nuwaFile)) !== undefined;
-  // The parts of a cluster that runs belong together.
-  if (!upgrades) await checkNothingLost(layout, shape);
+  if (!isRunning) await checkNothingLost(layout, shape);
   const nuwaServers = await ownNuwaServers(context);
   const ports = await rolePorts(context, places);
+  const prometheus = shape.monitoring ? await monitoringPlace(context, 'prometheus') : undefined;
   const security = new Map<string, SecurityConfig>();
   await secure(context, security, [
     ...nuwaServers.map(({ id }) => [processName('nuwa', id), ['nuwa']] as const),
@@ -110,6 +110,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     ...(tls ? { tls } : {}),
     ports,
     temporalEnv: {},
+    ...(prometheus ? { prometheus: prometheus.url } : {}),
   };
 
   const databaseReady = startDatabase(context, env);
@@ -127,7 +128,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
 
   const check = async (): Promise<void> => {
     // A new cluster has no parts that could differ, unless it uses an external database.
-    if (upgrades || (!hasBegun && !process.env.FEITIAN_DATABASE_URL)) return;
+    if (isRunning || (!hasBegun && !process.env.FEITIAN_DATABASE_URL)) return;
     const [url, { readMark }] = await Promise.all([databaseReady, temporalReady, tablesReady, nuwaReady]);
     const nuwa = kuafuOf(nuwaServers, tls !== undefined);
     await step('parts', () => checkPartsMatch(context, { url, nuwa, readMark }));
@@ -234,23 +235,22 @@ async function ownNuwaServers({ layout, shape, ports, note }: StartContext): Pro
 
 async function startWatching(
   context: StartContext,
-  { ports, env }: PlanInput,
+  { ports, env, prometheus }: PlanInput,
   temporalReady: Promise<StartedTemporal>,
 ): Promise<Monitoring> {
-  if (!context.shape.monitoring) return {};
+  if (prometheus === undefined) return {};
   const { config, ui } = await temporalReady;
   const temporal = { namespace: config.namespace, ...(ui ? { ui } : {}) };
-  return await startMonitoring(context, { shennong: `127.0.0.1:${ports.get(endpointPort('shennong'))}`, temporal, env });
+  return await startMonitoring(context, { shennong: `127.0.0.1:${ports.get(endpointPort('shennong'))}`, prometheus, temporal, env });
 }
 
 /** @returns the URL of the database */
-async function startDatabase({ layout, shape, ports, step, start, upgrades }: StartContext, env: Environment): Promise<string> {
+async function startDatabase({ layout, shape, ports, step, start, isRunning }: StartContext, env: Environment): Promise<string> {
   const given = process.env.FEITIAN_DATABASE_URL;
   if (given) {
     const check = async (): Promise<void> => {
       await checkDatabase(given);
-      // The parts of a cluster that runs belong together.
-      if (!upgrades) await checkExistingDatabase(given, layout, shape);
+      if (!isRunning) await checkExistingDatabase(given, layout, shape);
     };
     await step('postgres', check, () => 'from FEITIAN_DATABASE_URL');
     return given;
@@ -306,7 +306,7 @@ interface StartedTemporal {
 }
 
 async function startTemporal(context: StartContext, env: Environment): Promise<StartedTemporal> {
-  const { layout, shape, ports, step, start, note, upgrades } = context;
+  const { layout, shape, ports, step, start, note, isRunning } = context;
   const database = join(layout.dir, 'temporal', 'temporal.db');
   // Asked before anything is awaited, because the start makes these files.
   const [isNew, hasOwn] = [!existsSync(layout.homeFile), existsSync(database)];
@@ -317,7 +317,7 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
       'temporal',
       async () => {
         // The workers of a cluster that runs are its own.
-        if (!upgrades) await checkExistingTemporal(existing, { isFirstUse: isNew || hasOwn });
+        if (!isRunning) await checkExistingTemporal(existing, { isFirstUse: isNew || hasOwn });
         await registerSearchAttributes(existing);
       },
       () => `${existing.address}, from the environment`,

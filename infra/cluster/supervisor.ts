@@ -110,9 +110,9 @@ export class Supervisor {
   /** Processes for the launcher's record: all that were ever started, with what identifies them uniquely. */
   started(): LauncherRecord['processes'] {
     const begun = this.#processes.filter(({ run }) => run && run.pid > 0);
-    return begun.map(({ name, run, spec: { stopSignal, stopTier } }) => {
+    return begun.map(({ name, run, address, spec: { stopSignal, stopTier } }) => {
       const { pid, startTime } = run!;
-      return { name, pid, startTime, stopSignal, stopTier };
+      return { name, pid, startTime, stopSignal, stopTier, address };
     });
   }
 

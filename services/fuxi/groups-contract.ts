@@ -62,6 +62,8 @@ export const explanationSchema = z.object({
   /** Requests that hold containers on these nodes, and those before it in line: the first 20. Absent if it can never start. */
   before: z.array(z.object({ taskWorkflowId: z.string(), task: z.string().optional() })).optional(),
   beforeCount: z.number().int().optional(),
+  /** Set in place of `before` while containers are taken back for it: their programs are killed within this time. */
+  takenBackMs: z.number().optional(),
   /** Containers on these nodes now. */
   containers: z.number().int().optional(),
 });

@@ -128,6 +128,22 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
       }),
       access: { operation: 'read', on: wholeOf('fuxi') },
     }),
+    /** What the containers of each workflow take together, the most processors first. It is a job, or one of its tasks. */
+    holders: idempotentMethod({
+      response: z.object({
+        jobs: z.array(
+          z.object({
+            workflowId: z.string(),
+            group: z.string(),
+            containers: z.int(),
+            wanted: z.int(),
+            cpu: z.number(),
+            memoryMiB: z.number(),
+          }),
+        ),
+      }),
+      access: { operation: 'read', on: wholeOf('fuxi') },
+    }),
     /** The quota groups, with what they use and want. */
     groups: idempotentMethod({
       response: z.object({ groups: z.array(groupStateSchema) }),

@@ -25,6 +25,7 @@ export const FUXI_MASTER_METRICS = {
 /** Metrics of Tubo. Each node has one Tubo, and the scrape target has the node as a label. */
 export const TUBO_METRICS = {
   attempts: counter('feitian_fuxi_attempts_total', 'Attempts that ended; outcome is done, failed or killed', 'outcome'),
+  sick: gauge('feitian_fuxi_node_sick', '1 while the node gets no new work, because attempts fail there or its disk is slow or fails'),
   attemptsRunning: gauge('feitian_fuxi_attempts_running', 'Attempts that are running now'),
   attemptSeconds: {
     ...histogram('feitian_fuxi_attempt_duration_seconds', 'Duration of successful attempts'),

@@ -236,6 +236,8 @@ export const masterService = defineService('pangu-master', {
       request: z.object({ node: nodeSchema, draining: z.boolean() }),
       access: ADMIN,
     }),
+    /** Takes a disk of a chunk server out, until that restarts. Errors: EIO (it is down, has no such disk, or no other one). */
+    retireDisk: idempotentMethod({ request: z.object({ node: nodeSchema, path: z.string() }), access: ADMIN }),
     /** The replicas on a node, ordered by chunk. */
     heldReplicas: idempotentMethod({
       request: z.object({ node: nodeSchema, after: idSchema.optional(), limit: z.int().min(1).max(HELD_REPLICAS_LIMIT_MAX) }),

@@ -10,6 +10,11 @@ export const PANGU_CHUNK_METRICS = {
   diskBytes: gauge('feitian_pangu_disk_bytes', 'Space of the disks with chunks; kind is free or total', 'disk', 'kind'),
   disks: gauge('feitian_pangu_disks', 'Disks of this chunk server by state; failed, missing and refused disks need attention', 'state'),
   diskQueue: gauge('feitian_pangu_disk_queue', 'Running operations on each disk', 'disk'),
+  diskCheckSeconds: gauge(
+    'feitian_pangu_disk_check_seconds',
+    'Duration of the last check of each disk that takes chunks: one small synced write',
+    'disk',
+  ),
   randomChunks: gauge('feitian_pangu_random_chunks', 'Chunks of random files on this server'),
   randomBytes: gauge(
     'feitian_pangu_random_bytes',

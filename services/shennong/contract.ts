@@ -6,7 +6,7 @@ import { JOB_METHODS } from './jobs-contract.ts';
 
 /**
  * The service name under which processes register their metrics endpoint for Prometheus: `/services/metrics/<instance>`, address `http://host:port`,
- * attribute `role`.
+ * attributes `role` and `host`.
  */
 export const METRICS_SERVICE = 'metrics';
 /** The service name of Shennong. Its attribute `http` is the base URL of its HTTP API. */
@@ -52,6 +52,11 @@ export const shennongService = defineService(SHENNONG_SERVICE, {
     /** Returns anomaly records, the newest first. */
     events: idempotentMethod({
       request: z.object({ limit: eventsLimit.default(EVENTS_DEFAULT) }),
+      response: z.object({ events: z.array(anomalySchema) }),
+      access: { operation: 'read', on: wholeOf('shennong') },
+    }),
+    /** The records that have not ended, the oldest first. */
+    firing: idempotentMethod({
       response: z.object({ events: z.array(anomalySchema) }),
       access: { operation: 'read', on: wholeOf('shennong') },
     }),

@@ -11,7 +11,7 @@ import type { NuwaClient } from '../nuwa/contract.ts';
 export async function followChildren(
   nuwa: NuwaClient,
   path: string,
-  { log, signal }: { log: Logger; signal: AbortSignal },
+  { log, signal, onGone }: { log: Logger; signal: AbortSignal; onGone?(value: unknown): void },
 ): Promise<ReadonlyMap<string, unknown>> {
   const children = new Map<string, unknown>();
   const nameOf = (child: { path: string }): string => child.path.slice(path.length + 1);
@@ -22,8 +22,10 @@ export async function followChildren(
       if (news.kind === 'snapshot') {
         children.clear();
         for (const node of news.nodes) children.set(nameOf(node), jsonOf(node.value));
-      } else if (news.event.kind === 'deleted') children.delete(nameOf(news.event));
-      else children.set(nameOf(news.event), jsonOf(news.event.value!));
+      } else if (news.event.kind === 'deleted') {
+        onGone?.(children.get(nameOf(news.event)));
+        children.delete(nameOf(news.event));
+      } else children.set(nameOf(news.event), jsonOf(news.event.value!));
     },
   });
   return children;

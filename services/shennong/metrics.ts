@@ -26,6 +26,14 @@ export const SHENNONG_METRICS = {
     'node',
     'rack',
   ),
+  hangs: gauge(
+    'feitian_process_hangs',
+    '1 for each process that has lost its registration, and whose port is open and silent',
+    'role',
+    'node',
+    'host',
+    'pid',
+  ),
   targets: gauge('feitian_shennong_targets', 'Number of targets for Prometheus'),
   events: counter('feitian_shennong_events_total', 'Anomaly records that were written, by alert', 'alert', 'status'),
   usedCpu: gauge(

@@ -8,6 +8,12 @@ const settings = {
     'for Shennong: other programs that Prometheus asks for metrics, such as temporal=temporal:9090',
     z.string().default(''),
   ),
+  prometheus: setting(
+    '--prometheus <url>',
+    'FEITIAN_PROMETHEUS',
+    'for Shennong: address of Prometheus, to end the records of alerts whose end Alertmanager has missed',
+    z.url({ protocol: /^https?$/, error: 'must be http://host:port' }).optional(),
+  ),
 } as const;
 export type ShennongSettings = SettingsOf<typeof settings>;
 

@@ -7,6 +7,7 @@ import { implement } from '../kuafu/server.ts';
 import { SERVICES_PATH, serviceInfoSchema } from '../nuwa/contract.ts';
 import { runRole } from '../roles/client.ts';
 import { countWorkflows } from './background/count-workflows.ts';
+import { endRecords } from './background/end-records.ts';
 import { forgetOld } from './background/forget-old.ts';
 import type { ShennongContext } from './context.ts';
 import { METRICS_SERVICE, SHENNONG_SERVICE, shennongService, type WorkflowCounter } from './contract.ts';
@@ -14,6 +15,7 @@ import { parseFixedTargets, type TargetProcess, targetGroups } from './core/targ
 import { followChildren } from './follow.ts';
 import { serveHttp } from './http.ts';
 import { readHttpToken } from './http-token.ts';
+import { HungProcesses } from './hung-processes.ts';
 import { SHENNONG_METRICS } from './metrics.ts';
 import { events } from './ops/events.ts';
 import type { ShennongSettings } from './role.ts';
@@ -25,6 +27,8 @@ export interface ShennongPorts {
   workflows: WorkflowCounter;
   /** Additional targets that are not processes of Feitian: `<role>=<host>:<port>`, separated by commas. @default none */
   scrape?: string | undefined;
+  /** Its address. @default records end only when Alertmanager says so */
+  prometheus?: string | undefined;
   log?: Logger;
   /** Interval for counting workflows. @default 10_000 */
   countMs?: number;
@@ -40,24 +44,33 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const store = createAnomalyStore(db);
     const ending = new AbortController();
     const following = { log, signal: ending.signal };
-    const [processes, nodes, tubos] = await Promise.all(
-      [`${SERVICES_PATH}/${METRICS_SERVICE}`, NODES_PATH, `${SERVICES_PATH}/${TUBO_SERVICE}`].map((path) =>
-        followChildren(nuwa, path, following),
-      ),
-    );
+    const hung = new HungProcesses();
+    closing(() => hung.close());
+    const [processes, nodes, tubos] = await Promise.all([
+      followChildren(nuwa, `${SERVICES_PATH}/${METRICS_SERVICE}`, { ...following, onGone: (registration) => hung.ask(registration) }),
+      followChildren(nuwa, NODES_PATH, following),
+      followChildren(nuwa, `${SERVICES_PATH}/${TUBO_SERVICE}`, following),
+    ]);
     const timing = { clock: systemClock, ...following };
     const counted = countWorkflows({ workflows: ports.workflows, ...timing, ...(ports.countMs ? { intervalMs: ports.countMs } : {}) });
     const metrics = createMetrics(SHENNONG_METRICS);
     const jobs = serveJobs(db, metrics, timing);
-    const loops = Promise.all([counted.ended, jobs.ended, forgetOld({ store, ...timing })]);
+    const { prometheus } = ports;
+    const loops = Promise.all([
+      counted.ended,
+      jobs.ended,
+      forgetOld({ store, ...timing }),
+      prometheus && endRecords({ prometheus, store, ...timing }),
+    ]);
     closing(async () => {
       ending.abort();
       await loops;
     });
 
-    const targets = () => targetGroups(targetsIn(processes!), fixed);
+    const targets = () => targetGroups(targetsIn(processes), fixed);
     const context: ShennongContext = { store, targets, events: metrics.events, log };
-    closing(tellWhenAsked(metrics.nodeUp, () => nodesUp(nodes!, tubos!)));
+    closing(tellWhenAsked(metrics.nodeUp, () => nodesUp(nodes, tubos)));
+    closing(tellWhenAsked(metrics.hangs, () => hung.samples()));
     closing(tellWhenAsked(metrics.targets, () => [{ value: targets().length }]));
     closing(tellWhenAsked(metrics.workflows, counted.samples));
 
@@ -66,7 +79,13 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const http = await serveHttp(config.endpoint?.listen ?? '127.0.0.1:0', routes(context), log, { token, open: ['/healthz'] });
     closing(() => http.close());
     return {
-      implementations: [implement(shennongService, { events: (request) => events(context, request), ...jobs.handlers })],
+      implementations: [
+        implement(shennongService, {
+          events: (request) => events(context, request),
+          firing: async () => ({ events: await store.firing() }),
+          ...jobs.handlers,
+        }),
+      ],
       registration: { attributes: { http: `http://${http.address}` } },
       begin: () => ({ http: http.address }),
     };
@@ -74,7 +93,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
 }
 
 export const start: StartRole = async (config) =>
-  startShennong(config, { workflows: await config.workflows!(), scrape: (config.settings as ShennongSettings | undefined)?.scrape });
+  startShennong(config, { workflows: await config.workflows!(), ...(config.settings as ShennongSettings | undefined) });
 
 /** Leaves out entries that are not valid registrations. */
 function targetsIn(processes: ReadonlyMap<string, unknown>): TargetProcess[] {

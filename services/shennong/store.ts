@@ -1,4 +1,4 @@
-import { sql } from 'drizzle-orm';
+import { type SQL, sql } from 'drizzle-orm';
 import { type Database, rows } from '../base/database.ts';
 import type { Anomaly } from './contract.ts';
 
@@ -7,6 +7,7 @@ export interface AnomalyStore {
   record(anomalies: readonly Anomaly[]): Promise<Anomaly[]>;
   /** Returns the newest records first. */
   newest(limit: number): Promise<Anomaly[]>;
+  firing(): Promise<Anomaly[]>;
   /** Deletes records that were resolved longer ago than this. @returns their number. */
   forget(olderThanMs: number): Promise<number>;
 }
@@ -34,16 +35,8 @@ export function createAnomalyStore(db: Database): AnomalyStore {
       return changed.flatMap(({ fingerprint, startsAtMs }) => distinct.get(`${fingerprint} ${Math.round(startsAtMs)}`) ?? []);
     },
 
-    async newest(limit) {
-      const found = await rows<{ [Key in keyof Anomaly]: Anomaly[Key] | null }>(
-        db,
-        sql`
-          select fingerprint, (extract(epoch from starts_at) * 1000)::float8 as "startsAtMs", (extract(epoch from ends_at) * 1000)::float8 as "endsAtMs",
-            state, alert, severity, node, summary, labels, annotations
-          from shennong.anomalies order by starts_at desc, fingerprint limit ${limit}`,
-      );
-      return found.map((row) => Object.fromEntries(Object.entries(row).filter(([, value]) => value !== null)) as unknown as Anomaly);
-    },
+    newest: (limit) => select(db, sql`order by starts_at desc, fingerprint limit ${limit}`),
+    firing: () => select(db, sql`where state = 'firing' order by starts_at`),
 
     async forget(olderThanMs) {
       const gone = await rows(
@@ -53,6 +46,17 @@ export function createAnomalyStore(db: Database): AnomalyStore {
       return gone.length;
     },
   };
+}
+
+async function select(db: Database, which: SQL): Promise<Anomaly[]> {
+  const found = await rows<{ [Key in keyof Anomaly]: Anomaly[Key] | null }>(
+    db,
+    sql`
+      select fingerprint, (extract(epoch from starts_at) * 1000)::float8 as "startsAtMs", (extract(epoch from ends_at) * 1000)::float8 as "endsAtMs",
+        state, alert, severity, node, summary, labels, annotations
+      from shennong.anomalies ${which}`,
+  );
+  return found.map((row) => Object.fromEntries(Object.entries(row).filter(([, value]) => value !== null)) as unknown as Anomaly);
 }
 
 /** When an alert fires again, its previous firing must have ended. So mark it as resolved, in case that notification was lost. */

@@ -1,11 +1,23 @@
-import type { Role } from '../roles/contract.ts';
+import { z } from 'zod';
+import { type Role, type SettingsOf, setting } from '../roles/contract.ts';
+
+const settings = {
+  keys: setting(
+    '--issuer-keys <directory>',
+    'FEITIAN_ISSUER_KEYS',
+    'for Zhongkui: the directory `keys` of `feitian key roles`; with it, processes renew their tokens by themselves',
+    z.string().optional(),
+  ),
+} as const;
+export type ZhongkuiSettings = SettingsOf<typeof settings>;
 
 export const zhongkuiRole = {
   name: 'zhongkui',
-  about: 'certificate authority, for clusters with TLS between machines',
+  about: 'certificate authority, for clusters with TLS between machines; renews tokens',
   // Machines find it through Nuwa to renew their certificates. But it starts without Nuwa, because the Nuwa servers get their own certificates from it.
   needs: { nuwa: true },
   stops: 'storage',
   guards: 'zhongkui',
+  settings,
   load: async () => (await import('./server.ts')).start,
 } as const satisfies Role;

@@ -2,6 +2,7 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 import { createLogger, type Logger } from '../base/log.ts';
+import { startLoop } from '../base/loop.ts';
 import { persist } from '../base/persist.ts';
 import type { RoleConfig, RunningRole } from '../base/role.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
@@ -12,9 +13,13 @@ import { openAuthority } from './certificates/authority.ts';
 import { authorityFiles } from './certificates/authority-files.ts';
 import { openJoinStore } from './certificates/join-store.ts';
 import { joinService, ZHONGKUI_JOIN_SERVICE } from './join-contract.ts';
+import { keyDirectory, openIssuer } from './key-directory.ts';
 import { join } from './ops/join.ts';
 import { createJoinContext, type JoinContext } from './ops/join-context.ts';
 import { renew } from './ops/renew.ts';
+import { renewAdmin, renewToken } from './ops/renew-token.ts';
+import type { ZhongkuiSettings } from './role.ts';
+import { tokensService, ZHONGKUI_TOKENS_SERVICE } from './tokens-contract.ts';
 
 export interface ZhongkuiPorts {
   clock?: Clock;
@@ -32,14 +37,23 @@ export async function start(
   const closing = new AbortController();
   const keeping = keepAuthority({ authority, store, clock, log, signal: closing.signal });
 
+  const directory = (config.settings as ZhongkuiSettings | undefined)?.keys;
+  const keys = directory === undefined ? undefined : keyDirectory(directory);
+  const tokens = keys && implement(tokensService, { renew: (request, { caller }) => renewToken(keys, request, caller, clock.nowMs()) });
+  if (keys) {
+    await openIssuer(keys);
+    const round = (): Promise<void> => renewAdmin(keys, clock.nowMs());
+    startLoop({ name: 'admin.renew', intervalMs: 3_600_000, firstMs: 0, signal: closing.signal, clock, log, round });
+  }
+
   const context = createJoinContext({ authority, store, clock, log });
   const server = await serve({
     address: config.listen,
-    implementations: [implement(joinService, joinHandlers(context))],
+    implementations: [implement(joinService, joinHandlers(context)), ...(tokens ? [tokens] : [])],
     guard: config.guard ?? 'none',
     cluster: config.cluster,
     log,
-    // Machines that are joining have no certificate yet. They can only call open methods, and this server has no others.
+    // Machines that are joining have no certificate yet. They can only call open methods.
     strangers: true,
   });
   // Joining machines do not know Nuwa yet, so they are given this address. Machines that renew their certificate find it in Nuwa, so it can be registered
@@ -81,6 +95,8 @@ function register(config: RoleConfig, address: string, clock: Clock, log: Logger
     const member = await joinCluster({ cluster, nuwa, creator: instance, timeoutMs: REGISTER_MS_MAX, identity, log });
     try {
       const registration = await member.nuwa.register(ZHONGKUI_JOIN_SERVICE, instance, { address, pid: process.pid });
+      if ((config.settings as ZhongkuiSettings | undefined)?.keys)
+        await member.nuwa.register(ZHONGKUI_TOKENS_SERVICE, instance, { address });
       log.info({ instance }, 'zhongkui.registered');
       return { unregister: () => registration.unregister().catch(() => {}), leave: () => member.leave() };
     } catch (error) {

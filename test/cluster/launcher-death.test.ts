@@ -63,11 +63,12 @@ describe('two clusters side by side', () => {
     expect((await feitian(['status', '--dir', other])).code).toBe(0);
   });
 
-  test('`up` after a killed launcher clears what is left and starts with the data that is there, also while a `down` does so', async () => {
+  test('`up` clears what a killed launcher of another build has left and starts with the data that is there, also while a `down` does so', async () => {
     const dir = dirs[1]!;
     const record = await recordOf(dir);
     const key = await readFile(layoutOf(dir).adminKey, 'utf8');
     await killLauncher(dir);
+    await writeFile(layoutOf(dir).recordFile, JSON.stringify({ ...record, ready: { ...record.ready, build: 'another' } }));
     const { code, stdout } = await feitian(['up', '--dir', dir, ...SMALL]);
     expect(stdout).toMatch(/clean up leftovers/);
     expect(code).toBe(0);

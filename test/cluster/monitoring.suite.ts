@@ -22,7 +22,7 @@ import { isInstalled, skipWithout } from '../helpers/programs.ts';
 import { ask, rulesOf, substituted } from '../helpers/prometheus.ts';
 import { feitian } from '../infra/feitian.ts';
 import { ask as request } from '../services/router/ask.ts';
-import { QUIET_QUERIES, type Quiet } from './quiet-queries.ts';
+import { QUIET_QUERIES, QUIET_SERIES, type Quiet } from './quiet-queries.ts';
 
 /**
  * A real Prometheus on a running cluster: every query of every panel and every rule is put to it while jobs run. What a dashboard asks for and
@@ -164,7 +164,8 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
         await ask(prometheus, expression);
         for (const [found] of expression.matchAll(/\b(feitian_\w+|up)\b(\{[^}]*\})?/g)) {
           // What an alert excludes may be all that is there.
-          const selector = found.replace(/\w+!="[^"]*",?/g, '');
+          const selector = found.replace(/\w+![=~]"[^"]*",?/g, '');
+          if (Object.hasOwn(QUIET_SERIES, selector)) continue;
           expect((await ask(prometheus, selector)).length, `${name} goes by ${selector}`).toBeGreaterThan(0);
         }
       }

@@ -13,6 +13,7 @@ const NO_STREAMS = 'no service of the cluster has streams';
 export const QUIET_QUERIES: readonly Quiet[] = [
   { dashboard: 'Overview', panel: 'Events', reason: 'an alert becomes a record only where there is an Alertmanager' },
   { dashboard: 'Overview', panel: 'Calls', with: 'code!="OK"', reason: NO_FAILURE },
+  { dashboard: 'Nodes', panel: 'Sick nodes and processes that hang', with: 'hangs', reason: NO_FAILURE },
   { dashboard: 'Pangu', panel: 'Refused and failed operations', reason: NO_FAILURE },
   { dashboard: 'Pangu', panel: 'Failed operations of chunk servers', reason: NO_FAILURE },
   { dashboard: 'Kuafu', panel: 'Calls that failed', reason: NO_FAILURE },
@@ -33,3 +34,10 @@ export const QUIET_QUERIES: readonly Quiet[] = [
   { dashboard: 'Temporal', panel: 'Failures', with: 'workflow_task', reason: 'no step of a workflow failed' },
   { dashboard: 'Temporal', panel: 'Errors', reason: NO_FAILURE },
 ];
+
+/** Series that alerts go by, and that this cluster does not have, each with the reason. */
+export const QUIET_SERIES: Readonly<Record<string, string>> = {
+  feitian_rds_lag_bytes: 'the database has one instance',
+  feitian_process_hangs: 'no process hangs; remedies.suite.ts has one that does',
+  'feitian_router_requests_total{ status=~"5xx"}': NO_FAILURE,
+};

@@ -42,6 +42,16 @@ const databaseCases = (
   { title: 'is silent just short of it', alert, series: good, at: '15m', fires: [] },
 ];
 
+const WEB = 'application="shop", service="web"';
+const routed = (status: string) => `feitian_router_requests_total{${WEB}, version="1", status="${status}"}`;
+const durations = (part: string) => `feitian_router_request_duration_seconds_${part}{${WEB}}`;
+const SHOP_WEB = [{ application: 'shop', service: 'web' }];
+const HANGS = { role: 'tubo', node: 'node-1', host: 'm1', pid: '7' };
+const SICK = 'feitian_fuxi_node_sick{node="node-1"}';
+const CHECK = 'feitian_pangu_disk_check_seconds{node="node-1", disk="/a"}';
+const hangs = 'feitian_process_hangs{role="tubo", node="node-1", host="m1", pid="7"}';
+const busy = { [routed('2xx')]: '0+100x120', [durations('count')]: '0+100x120' };
+
 export const ALERT_CASES: readonly AlertCase[] = [
   ...databaseCases(
     'DatabaseDown',
@@ -306,6 +316,73 @@ export const ALERT_CASES: readonly AlertCase[] = [
     at: '4m',
     fires: [{ application: 'shop', service: 'web' }],
   },
+  {
+    title: 'is silent during one deployment after the other',
+    alert: 'ServiceUnhealthy',
+    series: { [instances('starting')]: '1 stale _ '.repeat(10), [instances('stopping')]: '_ 1 stale '.repeat(10) },
+    at: '6m',
+    fires: [],
+  },
+  {
+    title: 'fires for an instance that never gets through its start',
+    alert: 'ServiceUnhealthy',
+    series: { [instances('starting')]: '1x20' },
+    at: '4m',
+    fires: SHOP_WEB,
+  },
+  {
+    title: 'fires when a tenth of the requests fails',
+    alert: 'ServiceFailing',
+    series: { ...busy, [routed('5xx')]: '0+10x40' },
+    at: '3m',
+    fires: SHOP_WEB,
+  },
+  {
+    title: 'is silent after one burst of errors',
+    alert: 'ServiceFailing',
+    series: { ...busy, [routed('5xx')]: '0x8 500x40' },
+    at: '3m45s',
+    fires: [],
+  },
+  {
+    title: 'is silent for a single error of a quiet service',
+    alert: 'ServiceFailing',
+    series: { [routed('5xx')]: '0+0.25x40' },
+    at: '5m',
+    fires: [],
+  },
+  {
+    title: 'fires when a quick service becomes slow',
+    alert: 'ServiceSlow',
+    series: { ...busy, [durations('sum')]: '0+10x79 800+200x40' },
+    at: '27m',
+    fires: SHOP_WEB,
+  },
+  {
+    title: 'is silent for a service that was always slow',
+    alert: 'ServiceSlow',
+    series: { ...busy, [durations('sum')]: '0+200x120' },
+    at: '27m',
+    fires: [],
+  },
+  { title: 'fires and names the process', alert: 'ProcessHangs', series: { [hangs]: '1x8' }, at: '1m', fires: [HANGS] },
+  { title: 'is silent for a process that goes on by itself', alert: 'ProcessHangs', series: { [hangs]: '1 stale' }, at: '30s', fires: [] },
+  {
+    title: 'fires for a node that fails again after each rest',
+    alert: 'NodeSick',
+    series: { [SICK]: `0x20 ${'1x3 0 '.repeat(8)}` },
+    at: '12m',
+    fires: [{ node: 'node-1' }],
+  },
+  { title: 'is silent after one rest', alert: 'NodeSick', series: { [SICK]: '0x20 1x3 0x20' }, at: '8m', fires: [] },
+  {
+    title: 'fires for a disk that stays slow',
+    alert: 'DiskSlow',
+    series: { [CHECK]: '3x40' },
+    at: '6m',
+    fires: [{ node: 'node-1', disk: '/a' }],
+  },
+  { title: 'is silent for a disk that is busy for a while', alert: 'DiskSlow', series: { [CHECK]: '3x12 0.3x28' }, at: '6m', fires: [] },
   {
     title: 'is silent while an instance starts',
     alert: 'ServiceUnhealthy',

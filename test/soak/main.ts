@@ -6,7 +6,9 @@ const SOAKS: Record<
   () => Promise<{ run(options: { minutes: number; seed?: number; say: (line: string) => void }): void | Promise<void> }>
 > = {
   connections: () => import('./connections.ts'),
+  day: () => import('./day.ts'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
+  machines: () => import('./machines.ts'),
   nuwa: () => import('./nuwa.ts'),
   pangu: () => import('./pangu.ts'),
   'pangu-breaks': () => import('./pangu-breaks.ts'),

@@ -1,19 +1,24 @@
 import type { Command } from 'commander';
-import { hasCode } from '../../../services/base/errors.ts';
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { type Anomaly, EVENTS_DEFAULT, EVENTS_MAX, eventsLimit } from '../../../services/shennong/contract.ts';
+import { troubleOf } from '../../../services/shennong/core/troubles.ts';
 import type { JobTrouble } from '../../../services/shennong/jobs-contract.ts';
-import { UsageError } from '../ui/action.ts';
+import { REMEDY_WORKFLOW_TYPE } from '../../../services/shennong/remedy-contract.ts';
+import { say, UsageError } from '../ui/action.ts';
 import { answer } from '../ui/answer.ts';
 import { inCluster } from '../ui/cluster.ts';
 import { acceptedLines, assertAllSent, parseNotify, type SmtpOptions, setNotify, withSmtpOptions } from '../ui/notify.ts';
+import { listRemedies, type Remedy, remedyTable } from '../ui/remedies.ts';
 import { shennongOf } from '../ui/shennong.ts';
 import { renderTable } from '../ui/table.ts';
+import { withTemporal } from '../ui/temporal.ts';
 import { formatTime } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
 interface EventsOptions extends VerbOptions, SmtpOptions {
   limit: string;
   notify?: string[];
+  approve?: string;
 }
 
 const REASON_LENGTH_MAX = 100;
@@ -23,24 +28,48 @@ export function register(program: Command): void {
   const events = verb(
     program,
     'events',
-    'list the alerts that fired and the jobs that failed, newest first; with --notify, choose who is told of alerts, and send a test message',
+    'list the alerts that fired, what remedies did about them, and the jobs that failed, newest first; with --notify, choose who is told of alerts, and send a test message',
     'feitian events --limit 5 --json',
     'feitian events --notify slack:https://hooks.slack.com/services/T0/B0/key https://example.org/hook',
     'feitian events --notify mailto:ops@example.org --smtp smtp://feitian@mail.example.org:587 --smtp-password-file password',
   )
     .option('--limit <n>', `number of alerts, and of jobs, up to ${EVENTS_MAX}`, String(EVENTS_DEFAULT))
+    .option('--approve <remedy>', 'let a remedy that waits go ahead')
     .option('--notify <address...>', 'tell these, and no others: a webhook, slack:<webhook> or mailto:<address>; "none" for nobody');
   withSmtpOptions(events).action((options: EventsOptions, command: Command) =>
-    (options.notify ? showNotify : showEvents)(options, command),
+    (options.approve !== undefined ? approve : options.notify ? showNotify : showEvents)(options, command),
   );
 }
 
-const showEvents = answer(list, ({ events, jobs }) =>
-  [events.length > 0 ? alertTable(events) : 'no alert has fired', ...(jobs.length > 0 ? [jobTable(jobs)] : [])].join('\n\n'),
+const showEvents = answer(list, ({ events, remedies, jobs }) =>
+  [
+    events.length > 0 ? alertTable(events) : 'no alert has fired',
+    ...(remedies.length > 0 ? [remedyTable(remedies)] : []),
+    ...(jobs.length > 0 ? [jobTable(jobs)] : []),
+  ].join('\n\n'),
+);
+const approve = answer(
+  ({ dir, approve: workflowId }: EventsOptions) =>
+    withTemporal(dir, async (client) => {
+      const handle = client.workflow.getHandle(workflowId!);
+      const found = await handle.describe().catch((error: Error) => {
+        if (error.name !== 'WorkflowNotFoundError') throw error;
+      });
+      // Rollouts have the same update.
+      if (found?.type !== REMEDY_WORKFLOW_TYPE || found.status.name !== 'RUNNING')
+        throw new Error(`no remedy ${workflowId} waits; see: feitian events`);
+      await handle.executeUpdate('approve');
+      return { workflowId };
+    }),
+  ({ workflowId }) => `${workflowId} goes ahead; see: feitian events`,
 );
 const showNotify = answer(notify, describeNotify, assertAllSent);
 
-async function list({ dir, limit: wanted, ...mail }: EventsOptions): Promise<{ events: Anomaly[]; jobs: JobTrouble[] }> {
+async function list({
+  dir,
+  limit: wanted,
+  ...mail
+}: EventsOptions): Promise<{ events: Anomaly[]; remedies: Remedy[]; jobs: JobTrouble[] }> {
   if (mail.smtp ?? mail.smtpPasswordFile ?? mail.smtpFrom) throw new UsageError('the options for mail need --notify mailto:…');
   const { data: limit } = eventsLimit.safeParse(wanted);
   if (limit === undefined) throw new UsageError(`--limit must be a whole number from 1 to ${EVENTS_MAX}, not ${wanted}`);
@@ -51,7 +80,12 @@ async function list({ dir, limit: wanted, ...mail }: EventsOptions): Promise<{ e
       if (hasCode(error, 'Unimplemented')) return { jobs: [] };
       throw error;
     });
-    return { ...(await shennong.events({ limit })), jobs };
+    const { events } = await shennong.events({ limit });
+    const unknown = (error: unknown): Remedy[] => {
+      say(`what remedies have done is unknown, because Temporal does not answer: ${messageOf(error)}`);
+      return [];
+    };
+    return { events, remedies: events.some(troubleOf) ? await listRemedies(dir, limit).catch(unknown) : [], jobs };
   });
 }
 

@@ -5,10 +5,15 @@ import { attachCluster, type ClusterHandle, type ClusterInfo, type ClusterStatus
 import { layoutOf } from '../../cluster/layout.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { readRecord } from '../../cluster/record.ts';
+import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
+import { asTyped } from '../ui/action.ts';
 import { describeArchive, readArchive } from '../ui/archive-view.ts';
+import { inCluster, type Membership } from '../ui/cluster.ts';
 import { colors as pc } from '../ui/colors.ts';
 import { commandIdentity } from '../ui/identity.ts';
+import { describeMissingProcesses } from '../ui/missing-processes.ts';
+import { describeMissingServices } from '../ui/missing-services.ts';
 import { asAddress, callingServers } from '../ui/nuwa.ts';
 import { askGroup, type GroupView, viewAsJson, viewOf } from '../ui/nuwa-group.ts';
 import { shownAddresses } from '../ui/shown-addresses.ts';
@@ -20,7 +25,7 @@ export function register(program: Command): void {
   verb(
     program,
     'status',
-    'show the processes and addresses of the local cluster; exit code 1 if it is not running, or if it rejects the key of a process or of this command',
+    'show the processes and addresses of the cluster, and what should run and does not; exit code 1 if it is not running, or if it rejects the key of a process or of this command',
     'feitian status',
     'feitian status --json',
   ).answer(status, page);
@@ -53,7 +58,22 @@ async function status({ dir }: VerbOptions) {
   // Without a launcher to ask, the cluster counts as running if its Nuwa servers have a leader.
   if (group.refusal !== undefined || (now === ELSEWHERE && group.leader === undefined)) process.exitCode = 1;
   const archive = await readArchive(cluster.dir);
-  return { ...info, nuwa: { ...info.nuwa, ...viewAsJson(group) }, archive, dir: cluster.dir, ...now };
+  const known = group.leader === undefined || group.refusal !== undefined ? undefined : await askCluster(dir, now);
+  return { ...info, nuwa: { ...info.nuwa, ...viewAsJson(group) }, archive, dir: cluster.dir, ...now, ...known };
+}
+
+/** `registered`: only for a cluster without a launcher. */
+async function askCluster(dir: string, now: typeof ELSEWHERE): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
+  const unknown = (what: string) => (error: unknown) =>
+    hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
+  const ask = async (member: Membership) => {
+    const registered = await registeredProcesses(member.nuwa);
+    const ofProcesses = now === ELSEWHERE ? await describeMissingProcesses(member, registered) : [];
+    const hasMaster = registered.some(({ roles }) => roles.includes('dayu-master'));
+    const ofServices = hasMaster ? await describeMissingServices(member).catch(unknown('the services')) : [];
+    return { ...(now === ELSEWHERE ? { registered } : {}), missing: [...ofProcesses, ...ofServices] };
+  };
+  return await inCluster(dir, ask).catch((error) => ({ missing: unknown('the processes')(error) }));
 }
 
 /** `cluster.json` is for a cluster that `up` did not start, so only its services can be asked. */
@@ -111,8 +131,17 @@ const FENCED = 'of jobs run as users of their own; those of services run as the 
 const NOT_FENCED =
   'of jobs and services run as the user of the cluster, and can read its keys and its files; see: feitian up --help (--fence)';
 
-const PROCESSES_ELSEWHERE =
-  'not started with "feitian up", so this command cannot list them; see the nodes with: feitian fuxi nodes, feitian fs df';
+const PROCESSES_UNKNOWN = 'unknown, because only Nuwa can list them for a cluster that "feitian up" has not started';
+
+function registeredTable(processes: readonly RegisteredProcess[]): string {
+  return renderTable(
+    ['roles', 'node', 'machine', right('pid'), 'version', right('registered for')],
+    processes.map(({ roles, node = '', host = '?', pid, version = '?', sinceMs }) => [
+      ...[roles.join(' '), node, host, `${pid ?? '?'}`, version],
+      formatMs(Math.max(0, Date.now() - sinceMs)),
+    ]),
+  );
+}
 
 function page(info: Awaited<ReturnType<typeof status>>): string {
   const rows = info.processes.map((process) => [
@@ -135,11 +164,15 @@ function page(info: Awaited<ReturnType<typeof status>>): string {
     ['Prometheus', info.prometheus],
     ['Alerts', info.alertmanager],
     ['admin key', info.admin.keyFile],
-    info.state === 'elsewhere' ? ['processes', PROCESSES_ELSEWHERE] : ['programs', info.fence ? FENCED : NOT_FENCED],
+    info.state === 'elsewhere'
+      ? ['processes', info.registered ? undefined : PROCESSES_UNKNOWN]
+      : ['programs', info.fence ? FENCED : NOT_FENCED],
     ['archive', info.archive && describeArchive(info.archive)],
   ];
   const addresses = places.filter(([, place]) => place !== undefined).map(([what, place]) => `${what.padEnd(10)} ${place}`);
-  return [...(info.state === 'elsewhere' ? [] : [renderTable(COLUMNS, rows), '']), ...addresses].join('\n');
+  const table = info.state === 'elsewhere' ? info.registered && registeredTable(info.registered) : renderTable(COLUMNS, rows);
+  const missing = (info.missing ?? []).map((line) => pc.yellow(asTyped(line)));
+  return [table, addresses.join('\n'), missing.join('\n')].filter(Boolean).join('\n\n');
 }
 
 function leaderOf({ leader, term, servers, refusal }: ReturnType<typeof viewAsJson>): string {

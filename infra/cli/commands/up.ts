@@ -1,17 +1,24 @@
 import { dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { messageOf } from '../../../services/base/errors.ts';
+import { readRestored } from '../../backup/restored-file.ts';
+import { TAKE_OVER_STEP } from '../../cluster/events.ts';
 import { PARTS, type PartName } from '../../cluster/judge-parts.ts';
 import { type ClusterInfo, type StartOptions, type Step, startCluster } from '../../cluster/launch.ts';
 import { SHOWN_ENDPOINTS } from '../../settings.ts';
+import { localClusterUnit, type Unit } from '../../systemd/units.ts';
 import { print, printJson, UsageError } from '../ui/action.ts';
+import { inCluster } from '../ui/cluster.ts';
 import { colors as pc } from '../ui/colors.ts';
 import { findCluster } from '../ui/find-cluster.ts';
+import { describeMissingServices } from '../ui/missing-services.ts';
 import { shownAddresses } from '../ui/shown-addresses.ts';
+import { printOrInstall, type SystemdFlags, unitFacts, withSystemdOptions } from '../ui/systemd.ts';
 import { formatMs } from '../ui/units.ts';
-import { DIRECTORY_DEFAULT, makingVerb, type VerbOptions } from '../ui/verb.ts';
+import { DIRECTORY_DEFAULT, makingVerb, type Verb, type VerbOptions } from '../ui/verb.ts';
 
 /** Besides these, `<role>Port` of each role with an address for people. */
-interface Flags extends VerbOptions, Record<`${string}Port`, number | undefined> {
+interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, number | undefined> {
   name?: string;
   nodes?: number;
   racks?: number;
@@ -38,7 +45,7 @@ interface Flags extends VerbOptions, Record<`${string}Port`, number | undefined>
 const NUWA_SERVERS = { 1: 1, 3: 3, 5: 5 } as const;
 
 export function register(program: Command): void {
-  const command = makingVerb(
+  const command: Verb = makingVerb(
     program,
     'up',
     'start a local cluster in the background, and return when it is ready',
@@ -99,17 +106,38 @@ export function register(program: Command): void {
         .default([], 'none'),
     )
     .addHelpText('after', '\nFEITIAN_DATABASE_URL and TEMPORAL_ADDRESS select existing servers instead of starting new ones.')
-    .answer(up);
+    .answer((flags: Flags) => (flags.systemd ? printOrInstall(unitFor(command, flags), flags) : up(flags)));
+  withSystemdOptions(command);
   for (const { name, endpoint } of SHOWN_ENDPOINTS)
     command.option(`--${name}-port <port>`, `port of ${endpoint.name}, for ${endpoint.clients} (default: a free one)`, wholeNumber);
+}
+
+/** Starts the cluster with the options that were typed. */
+function unitFor(command: Command, flags: Flags): Unit {
+  const dir = resolve(flags.dir);
+  const typed = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
+  if (flags.accept.length > 0) throw new UsageError('--accept is for one start, and must not be in a unit');
+  const options = typed.flatMap((option): string[] => {
+    const [flag, value] = [option.long!, command.getOptionValue(option.attributeName())];
+    if (['--systemd', '--install', '--json', '--dir'].includes(flag)) return [];
+    if (typeof value === 'boolean') return [flag];
+    return flag === '--shared-directory' ? value.flatMap((each: string) => [flag, each]) : [flag, String(value)];
+  });
+  const facts = unitFacts(
+    flags,
+    [dir, ...(Array.isArray(flags.disks) ? flags.disks : [])],
+    ['FEITIAN_DATABASE_URL', 'FEITIAN_TEMPORAL_UI'],
+  );
+  return localClusterUnit(flags.name ?? 'local', dir, [...options, '--dir', dir], facts);
 }
 
 async function up(flags: Flags): Promise<void> {
   const startedMs = performance.now();
   const interrupted = new AbortController();
+  let isTakingOver = false;
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.once(signal, () => {
-      console.error('stopping what was started …');
+      if (!isTakingOver) console.error('stopping what was started …');
       interrupted.abort();
     });
   }
@@ -147,7 +175,10 @@ async function up(flags: Flags): Promise<void> {
     together: flags.together,
     accept: flags.accept,
     signal: interrupted.signal,
-    onStep: (step) => say(stepLine(step)),
+    onStep(step) {
+      isTakingOver ||= step.step === TAKE_OVER_STEP;
+      say(stepLine(step));
+    },
   };
   try {
     const cluster = await startCluster(options);
@@ -165,12 +196,21 @@ async function up(flags: Flags): Promise<void> {
     else say(`ready after ${formatMs(performance.now() - startedMs)}`);
     if (flags.json) printJson(info);
     else say(addresses(info, cluster.dir));
+    if (info.router && (await readRestored(cluster.dir))) await tellMissingServices(cluster.dir);
     process.exit(0);
   } catch (error) {
     if (!interrupted.signal.aborted) throw error;
-    console.error('stopped; nothing is left running');
+    console.error(isTakingOver ? 'stopped; the cluster goes on without a launcher' : 'stopped; nothing is left running');
     process.exit(130); // the exit code of a shell after Ctrl-C
   }
+}
+
+/** A restored cluster starts no service by itself, because the original may still run it. */
+async function tellMissingServices(dir: string): Promise<void> {
+  const lines = await inCluster(dir, describeMissingServices).catch((error) => [
+    `services may not run; see feitian status: ${messageOf(error)}`,
+  ]);
+  for (const line of lines) console.error(`feitian: ${line}`);
 }
 
 export function stepLine({ step, ms, detail, leftOut }: Step): string {

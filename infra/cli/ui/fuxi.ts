@@ -54,13 +54,14 @@ export function groupTable(groups: readonly GroupState[]): string {
 
 export function describeRequests(requests: readonly (Explanation & { expectedMs?: number })[]): string {
   return requests
-    .map(({ taskWorkflowId, task, want, held, why, holders = [], expectedMs }) => {
+    .map(({ taskWorkflowId, task, want, held, why, holders = [], expectedMs, takenBackMs }) => {
       const name = task ?? taskWorkflowId;
       if (why === undefined) return `${name}: has all ${want} containers that it wants`;
       const lines = [`${name}: ${why}`];
       if (held > 0 && !why.startsWith('holds')) lines.push(`  holds ${held} of ${want}`);
       if (holders.length > 0)
         lines.push(`  held by ${holders.map((holder) => `${holder.taskWorkflowId} (${holder.containers})`).join(', ')}`);
+      if (takenBackMs !== undefined) lines.push(`  next container in about ${formatMs(takenBackMs)} or less`);
       if (expectedMs !== undefined)
         lines.push(`  next container in about ${formatMs(expectedMs)}, if what is before it goes on as fast as until now`);
       return lines.join('\n');

@@ -13,6 +13,7 @@ import { jobSchedules, lastRunMs, timesWithoutRun } from '../../temporal/job-sch
 import { runStatus } from '../../temporal/running-workflows.ts';
 import { inCluster, type Membership } from './cluster.ts';
 import { fuxiMasterOf } from './fuxi.ts';
+import { findMissingServices } from './missing-services.ts';
 import { panguMasterOf } from './pangu-master.ts';
 import { allStatuses } from './rds/status.ts';
 import { backfillCommand } from './schedule-view.ts';
@@ -45,7 +46,14 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
       problems.map(({ problem, advice }) => ({ problem: `the database ${name}: ${problem}`, advice })),
     );
   const ofServices = async (member: Membership): Promise<HealthProblem[]> => {
-    const checks = { Pangu: ofFiles, "Pangu's replicas": ofReplicas, Fuxi: ofNodes, 'alerts and jobs': ofWork, databases: ofDatabases };
+    const checks = {
+      Pangu: ofFiles,
+      "Pangu's replicas": ofReplicas,
+      Fuxi: ofNodes,
+      services: ofMissing,
+      'alerts and jobs': ofWork,
+      databases: ofDatabases,
+    };
     return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
   };
   const [workers, services, schedules] = await Promise.all([
@@ -133,6 +141,10 @@ async function ofReplicas(member: Membership): Promise<HealthProblem[]> {
     ...(lost.length > 0 ? [see(`${quantity(lost.length, 'chunk')} became unreadable within the last day`, 'fs fsck')] : []),
     ...(chunks > 0 ? [see(`replicas are missing of ${quantity(chunks, 'chunk')}, which Pangu is copying`, 'fs ledger --since 1h')] : []),
   ];
+}
+
+async function ofMissing(member: Membership): Promise<HealthProblem[]> {
+  return member.cluster.router ? await findMissingServices(member) : [];
 }
 
 async function ofNodes(member: Membership): Promise<HealthProblem[]> {

@@ -6,8 +6,12 @@ import { reportKuafu } from '../../../services/kuafu/report-metrics.ts';
 import { type MetricsEndpoint, startMetricsEndpoint } from '../../../services/shennong/endpoint/server.ts';
 import { callDirectly } from '../../cluster/foreign-settings.ts';
 import type { ProcessMessage } from '../../cluster/process-run.ts';
+import { clientAddresses } from '../../cluster/registered-processes.ts';
 import { openMachineTls, renewThroughNuwa } from '../../security/machine-tls.ts';
 import { openSecurity } from '../../security/process-security.ts';
+import { keepTokenFresh } from '../../security/renew-token.ts';
+import { feedWatchdog } from '../../systemd/watchdog.ts';
+import { VERSION } from '../../version.ts';
 import { describeError } from './action.ts';
 import { shownLines } from './shown.ts';
 
@@ -27,6 +31,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   callDirectly(nuwaServers);
   // The proxy itself connects directly.
   if (proxy && !names.includes('kuafu-proxy')) useProxy(proxy);
+  feedWatchdog(log);
   const creator = `feitian run ${roles.join(' ')}`;
   const startsFirst = names.includes('nuwa') || names.includes('zhongkui');
   const machine = given?.tls ? await openMachineTls(given.tls, { log }) : undefined;
@@ -81,12 +86,16 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   reportKuafu();
   const addresses = nuwaOf(roles, configs, running);
   if (security) machine?.renewBy(renewThroughNuwa({ cluster, nuwa: addresses, creator, identity: security.identity, log }));
+  // The launcher of a local cluster renews its tokens.
+  if (given && !process.env.FEITIAN_LAUNCH_ID)
+    keepTokenFresh({ file: given.identityFile, cluster, nuwa: addresses, creator, identity: security!.identity, log });
   metrics = startMetricsEndpoint({
     ...configs[0]!,
     listen: configs[0]!.metrics!,
     nuwa: addresses,
     client: security && (() => security.followAt(addresses)),
     role: roles.join('+'),
+    attributes: { version: VERSION, ...clientAddresses(roles, configs) },
     log,
   });
 }

@@ -33,6 +33,11 @@ export class NodeHealth {
     this.#freeBytes = freeBytes;
   }
 
+  /** Whether it has a problem that free space does not end. */
+  isSick(nowMs: number): boolean {
+    return nowMs < this.#restsUntilMs || this.#slowWrites.length >= SLOW_WRITES_MIN;
+  }
+
   /** Why the node gets no new work, for people. */
   problem(nowMs: number): string | undefined {
     if (nowMs < this.#restsUntilMs) return `the last ${FAILURES_MIN} attempts on it failed, of at least ${FAILING_JOBS_MIN} jobs`;

@@ -21,6 +21,7 @@ import { createDrain } from './ops/drain.ts';
 import { createExchange } from './ops/exchange.ts';
 import { createExplain, createForecast } from './ops/explain.ts';
 import { createGroups } from './ops/groups.ts';
+import { createHolders } from './ops/holders.ts';
 import { createNodes } from './ops/nodes.ts';
 import { createPlaceServices } from './ops/place-services.ts';
 import { createSetGroups } from './ops/set-groups.ts';
@@ -51,6 +52,7 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
     const implementation = implement(fuxiMasterService, {
       exchange: (request) => createExchange(leader())(request),
       nodes: () => createNodes(leader())(),
+      holders: () => createHolders(leader())(),
       groups: () => createGroups(leader())(),
       setGroups: createSetGroups(nuwa),
       drain: createDrain(nuwa),

@@ -155,6 +155,8 @@ class Batch {
     table.end(row, state);
     this.#services.telling?.ended(state, result);
     if (state !== 'killed') this.#services.health?.ended(job.runId, result.ok, Date.now());
+    if (!result.ok)
+      this.#services.log.info({ workflowId: this.#request.taskWorkflowId, instance, attempt, code: result.code }, `attempt.${state}`);
     await this.#cleanUp(result);
     return result;
   }

@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
+import { createMetrics } from '../../base/metrics.ts';
 import type { NodeHealth } from '../core/node-health.ts';
+import { TUBO_METRICS } from '../metrics.ts';
 
 const CHECK_MS = 10_000;
 const BLOCK = Buffer.alloc(4_096, 'feitian ');
@@ -12,10 +14,12 @@ const BLOCK = Buffer.alloc(4_096, 'feitian ');
 export function watchHealth(health: NodeHealth, directory: string, log: Logger, tell: (problem: string | undefined) => void): Loop {
   const path = join(directory, 'disk-check');
   let told: string | undefined;
+  const { sick } = createMetrics({ sick: TUBO_METRICS.sick });
   const round = async (): Promise<void> => {
     const startedMs = performance.now();
     const freeBytes = await writeBlock(path, directory);
     health.wrote(freeBytes === undefined ? Number.POSITIVE_INFINITY : performance.now() - startedMs, freeBytes ?? Number.POSITIVE_INFINITY);
+    sick.set(Number(health.isSick(Date.now())));
     const problem = health.problem(Date.now());
     if (problem === told) return;
     told = problem;

@@ -43,6 +43,9 @@ function tellDisks(metrics: ChunkMetrics, disks: DiskSet): (() => void)[] {
       DISK_STATES.map((state) => ({ labels: { state }, value: disks.measured.filter((disk) => disk.state === state).length })),
     ),
     tellWhenAsked(metrics.diskQueue, () => disks.all.map(({ path, busy }) => ({ labels: { disk: path }, value: busy }))),
+    tellWhenAsked(metrics.diskCheckSeconds, () =>
+      disks.all.filter(({ takes }) => takes).map(({ path, checkMs }) => ({ labels: { disk: path }, value: checkMs / 1_000 })),
+    ),
     tellWhenAsked(metrics.diskErrors, () => disks.all.map(({ path, errors }) => ({ labels: { disk: path }, value: errors }))),
   ];
 }

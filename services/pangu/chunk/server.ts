@@ -35,6 +35,7 @@ import { mark } from './ops/mark.ts';
 import { mend } from './ops/mend.ts';
 import { quarantine } from './ops/quarantine.ts';
 import { read } from './ops/read.ts';
+import { retireDisk } from './ops/retire-disk.ts';
 import { seal } from './ops/seal.ts';
 import { setDraining } from './ops/set-draining.ts';
 import { verify } from './ops/verify.ts';
@@ -107,6 +108,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
           chunkState: handle(chunkState, 'read'),
           copy: handle(copy),
           setDraining: handle(setDraining),
+          retireDisk: handle(retireDisk),
           read: handle(read, 'read'),
           localPath: handle(localPath, 'read'),
           verify: handle(verify),

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 
 /**
- * State of one disk of a chunk server. `healthy`: it accepts chunks; `retiring`: it is no longer configured, so it accepts none and its chunks
+ * State of one disk of a chunk server. `healthy`: it accepts chunks; `retiring`: it is no longer configured, or too slow, so it accepts none and its chunks
  * are moved to the others; `failed`: it returned errors and is not used until the server restarts; `missing`: it was there before and is not now;
  * `refused`: it belongs to another node or cluster.
  */

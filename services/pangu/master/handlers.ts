@@ -36,7 +36,7 @@ import { moveReplica, replicate } from './ops/replicate.ts';
 import { reportBadReplica } from './ops/report-bad-replica.ts';
 import { reportReplicas } from './ops/report-replicas.ts';
 import { secureChunk } from './ops/secure-chunk.ts';
-import { forgetNode, servers, setDraining, space } from './ops/servers.ts';
+import { forgetNode, retireDisk, servers, setDraining, space } from './ops/servers.ts';
 import { stat } from './ops/stat.ts';
 import { tellTicketKeys } from './ops/ticket-keys.ts';
 import { emptyTrash, setTrashRetention, trashSettings } from './ops/trash.ts';
@@ -107,6 +107,7 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     reportBadReplica: handleFile('read', reportBadReplica),
     servers: handle(servers),
     setDraining: handle(setDraining),
+    retireDisk: handle(retireDisk),
     heldReplicas: handle(heldReplicas),
     heldChunks: handle(heldChunks),
     reportReplicas: handle(reportReplicas),

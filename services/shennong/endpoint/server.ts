@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
@@ -22,6 +23,8 @@ export interface MetricsEndpointOptions {
   client?: () => Promise<NuwaClient>;
   /** The roles of this process, separated by `+`. */
   role: string;
+  /** More facts for its registration. @default none */
+  attributes?: Readonly<Record<string, string>>;
   /** Identity for the registration in Nuwa. @default none */
   identity?: Identity;
   node?: { id: string; rack: string };
@@ -81,7 +84,7 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
       address: `http://${address}`,
       ...(node ? { node: node.id, rack: node.rack } : {}),
       pid: process.pid,
-      attributes: { role },
+      attributes: { ...options.attributes, role, host: hostname() },
     });
   };
 

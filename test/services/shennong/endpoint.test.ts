@@ -1,8 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { VERSION } from '../../../infra/version.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { connectNuwa } from '../../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
@@ -59,7 +60,7 @@ describe('a process of feitian run', () => {
     const all = await registered(nuwa);
     const ofNuwa = all.find(({ pid }) => pid === first.child.pid)!;
     const ofChunk = all.find(({ pid }) => pid === chunk.child.pid)!;
-    expect(ofNuwa.attributes).toEqual({ role: 'nuwa' });
+    expect(ofNuwa.attributes).toEqual({ role: 'nuwa', host: hostname(), version: VERSION });
     expect(ofChunk).toMatchObject({ node: 'node-7', rack: 'rack-c', attributes: { role: 'pangu-chunk' } });
 
     const told = await scrape(ofNuwa.address.replace('http://', ''));

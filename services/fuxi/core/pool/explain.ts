@@ -6,6 +6,7 @@ import { fits } from './resources.ts';
 import { schedule } from './schedule.ts';
 import { admits } from './shapes.ts';
 import { changeGroups, createPool, type Pool, putNode, type Requester, requesterKey, restoreRequester } from './state.ts';
+import { expectsContainers, GRACE_MS } from './take-back.ts';
 import { whyNever, whyWaiting } from './why.ts';
 
 /** How many holders an answer names. */
@@ -25,6 +26,12 @@ export function explainJob(pool: Pool, workflowId: string): Explanation[] {
       const counts = holdersOf(pool, requester);
       const answer = { ...known, why: whyWaiting(pool, requester, position + 1), place: position + 1, holders: mostOf(counts) };
       if (whyNever(pool, requester) !== undefined) return answer;
+      if (expectsContainers(pool, requester))
+        return {
+          ...answer,
+          why: `${answer.why}; its group has less than its minimum, so others give containers back`,
+          takenBackMs: GRACE_MS,
+        };
       const before = [...new Set([...counts.keys(), ...line.slice(0, position)])];
       return {
         ...answer,

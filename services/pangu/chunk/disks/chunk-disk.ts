@@ -50,7 +50,10 @@ export class ChunkDisk {
   files: number | undefined;
   /** Number of errors that it returned. */
   errors = 0;
-  readonly retiring: boolean;
+  /** How long its last check took. */
+  checkMs = 0;
+  /** It takes no new chunks, and its chunks move to the other disks. */
+  retiring: boolean;
   readonly #directory: DirectorySync;
   readonly #clock: Clock;
   readonly #onFailed: (disk: ChunkDisk) => void;
@@ -243,7 +246,9 @@ export class ChunkDisk {
       () => this.#whyLate(),
       () => undefined,
     );
+    const startedMs = this.#clock.monotonicMs();
     const problem = await Promise.race([this.#problem(), late]);
+    this.checkMs = this.#clock.monotonicMs() - startedMs;
     answered.abort();
     if (problem !== undefined) this.fail(problem);
   }

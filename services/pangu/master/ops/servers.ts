@@ -1,5 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { PanguError } from '../../contract.ts';
 import type { ChunkServerState } from '../../master-contract.ts';
 import { HELD_BYTES } from '../chunks/chunks.ts';
@@ -64,6 +65,16 @@ export async function setDraining({ chunkServers, chunkServerAt }: MasterContext
   if (!server) throw new PanguError('EIO', `the chunk server of ${node} is down`);
   await chunkServerAt(server.address).setDraining({ node, draining });
   return {};
+}
+
+export async function retireDisk({ chunkServers, chunkServerAt }: MasterContext, request: { node: string; path: string }) {
+  const server = chunkServers.get(request.node);
+  if (!server) throw new PanguError('EIO', `the chunk server of ${request.node} is down`);
+  return await chunkServerAt(server.address)
+    .retireDisk(request)
+    .catch((cause) => {
+      throw new PanguError('EIO', `${request.node}: ${messageOf(cause)}`, { cause });
+    });
 }
 
 /** Forgets a node, with the chunk files that were still to be deleted from its disk. */

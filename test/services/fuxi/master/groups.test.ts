@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { forecast } from '../../../../services/fuxi/core/pool/explain.ts';
+import { explainJob, forecast } from '../../../../services/fuxi/core/pool/explain.ts';
 import { GRACE_MS } from '../../../../services/fuxi/core/pool/take-back.ts';
 import { waiting } from '../../../../services/fuxi/core/pool/why.ts';
 import { exchangeOf, nodeOf } from './pool-builders.ts';
@@ -9,6 +9,17 @@ const nodes = (count: number, cpu = 4) => Array.from({ length: count }, (_, i) =
 const HOUR = 3_600_000;
 
 describe('groups', () => {
+  test('a job within its minimum is told that it waits for the grace period, and not for the others to end', () => {
+    const cluster = new SharedCluster(nodes(2), { research: { min: { cpu: 3 } } });
+    cluster.submit('long', { instances: 1_000, ms: HOUR });
+    cluster.runUntil(1_000);
+    cluster.submit('urgent', { quotaGroup: 'research', instances: 3, ms: HOUR });
+    cluster.runUntil(2_000);
+    const [explanation] = explainJob(cluster.pool, 'urgent');
+    expect(explanation).toMatchObject({ takenBackMs: GRACE_MS, why: expect.stringContaining('less than its minimum') });
+    expect(explanation!.before).toBeUndefined();
+  });
+
   test('a minimum is there after the grace period, however long the programs of others run', () => {
     const cluster = new SharedCluster(nodes(2), { research: { min: { cpu: 3 } } });
     cluster.submit('long', { instances: 1_000, ms: HOUR });

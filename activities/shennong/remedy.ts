@@ -1,0 +1,48 @@
+/** The steps of `shennongRemedy`. */
+import { isDeepStrictEqual } from 'node:util';
+import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
+import type { ServiceClient } from '../../services/kuafu/contract.ts';
+import type { MasterContract } from '../../services/pangu/master-contract.ts';
+import type { shennongService } from '../../services/shennong/contract.ts';
+import { planRemedy } from '../../services/shennong/core/plan-remedy.ts';
+import { troubleOf } from '../../services/shennong/core/troubles.ts';
+import type { RemedyPlan, Trouble } from '../../services/shennong/remedy-contract.ts';
+import { beating } from '../beating.ts';
+
+export interface RemedyServices {
+  shennong: Pick<ServiceClient<typeof shennongService>, 'firing'>;
+  fuxiMaster: ServiceClient<typeof fuxiMasterService>;
+  panguMaster: ServiceClient<MasterContract>;
+  /** The processes that the launcher of a local cluster runs. */
+  supervised: { has(host: string, pid: number): Promise<boolean>; kill(pid: number): Promise<void> };
+}
+
+const LOOK_MS = 10_000;
+
+export function createRemedyActivities({ shennong, fuxiMaster, panguMaster, supervised }: RemedyServices) {
+  const troubles = async (): Promise<Trouble[]> => (await shennong.firing({})).events.flatMap((each) => troubleOf(each) ?? []);
+  const isAmong = (all: readonly Trouble[], trouble: Trouble): boolean => all.some((each) => isDeepStrictEqual(each, trouble));
+  return {
+    /** Asks only whom this trouble needs, because another master may be the process that hangs. Whoever starts a remedy, it acts only on a real alert. */
+    async planRemedy(trouble: Trouble): Promise<RemedyPlan> {
+      const firing = await troubles();
+      if (!isAmong(firing, trouble)) return { action: { kind: 'none' }, text: 'the alert has ended' };
+      const { servers = [] } = trouble.alert === 'DiskSlow' ? await panguMaster.space({}) : {};
+      return planRemedy(trouble, {
+        nodes: trouble.alert === 'NodeSick' ? (await fuxiMaster.nodes({})).nodes : [],
+        disks: servers.find(({ node }) => 'node' in trouble && node === trouble.node)?.disks ?? [],
+        isSupervised: trouble.alert === 'ProcessHangs' && (await supervised.has(trouble.host, trouble.pid)),
+        firing,
+      });
+    },
+
+    awaitAlertEnd: (trouble: Trouble): Promise<void> =>
+      beating(async ({ sleep }) => {
+        while (isAmong(await troubles(), trouble)) await sleep(LOOK_MS);
+      }),
+
+    drainSickNode: async (request: { node: string; reason: string }): Promise<void> => void (await fuxiMaster.drain(request)),
+    retireDisk: async (request: { node: string; path: string }): Promise<void> => void (await panguMaster.retireDisk(request)),
+    killProcess: ({ pid }: { pid: number }): Promise<void> => supervised.kill(pid),
+  };
+}

@@ -1,0 +1,99 @@
+import { existsSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { silentLogger } from '../../../services/base/log.ts';
+import { childrenOf } from '../../../services/dayu/client.ts';
+import { NODES_PATH } from '../../../services/fuxi/contract.ts';
+import { joinCluster } from '../../../services/nuwa/client.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { callDirectly } from '../../cluster/foreign-settings.ts';
+import { layoutOf } from '../../cluster/layout.ts';
+import { writePrivateFile } from '../../cluster/private-file.ts';
+import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
+import { ROLES } from '../../roles.ts';
+import { temporalFromEnvironment } from '../../temporal-config.ts';
+import { say, UsageError } from '../ui/action.ts';
+import { commandIdentity } from '../ui/identity.ts';
+import { makingVerb, type VerbOptions } from '../ui/verb.ts';
+
+export function register(program: Command): void {
+  makingVerb(
+    program,
+    'cluster-file',
+    'write the cluster.json for a cluster on many machines, from the variables of its processes and from what runs now',
+    'feitian cluster-file --dir /root/feitian',
+  )
+    .option('--key <file>', 'the key with which commands act (default: <dir>/keys/admin.pem)')
+    .addHelpText('after', `\nIt needs ${NEEDED.join(', ')}. It also reads FEITIAN_CLUSTER, FEITIAN_TEMPORAL_UI and FEITIAN_TLS_….`)
+    .answer(write, ({ file }) => `wrote ${file}`);
+}
+
+const NEEDED = ['FEITIAN_NUWA', 'FEITIAN_DATABASE_URL', 'TEMPORAL_ADDRESS'];
+
+async function write({ dir, key }: VerbOptions & { key?: string }): Promise<{ file: string }> {
+  const layout = layoutOf(dir);
+  if (existsSync(layout.homeFile))
+    throw new UsageError(`${layout.dir} has a local cluster, whose cluster.json "feitian up" writes; choose another --dir`);
+  const known = await fromEnvironment(layout.dir, resolve(key ?? layout.adminKey));
+  callDirectly(known.nuwa.kuafu);
+  const identity = await commandIdentity(known);
+  const { nuwa, leave } = await joinCluster({
+    cluster: known.name,
+    nuwa: known.nuwa.kuafu,
+    creator: 'feitian',
+    identity,
+    log: silentLogger,
+  });
+  const [processes, nodes] = await Promise.all([registeredProcesses(nuwa), childrenOf(nuwa, NODES_PATH)]).finally(leave);
+  const info: ClusterInfo = {
+    ...known,
+    nuwa: { ...known.nuwa, zookeeper: processes.flatMap(({ addresses }) => addresses.zookeeper?.address ?? []) },
+    nodes: nodes.map(({ path, value }) => ({
+      id: path.slice(NODES_PATH.length + 1),
+      rack: JSON.parse(Buffer.from(value).toString()).rack,
+    })),
+    ...endpointsOf(processes),
+  };
+  await mkdir(layout.dir, { recursive: true, mode: 0o700 });
+  writePrivateFile(layout.clusterFile, `${JSON.stringify(info, undefined, 2)}\n`);
+  return { file: layout.clusterFile };
+}
+
+async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInfo> {
+  const { env } = process;
+  const temporal = await temporalFromEnvironment(env, join(dir, 'tls'));
+  const missing = NEEDED.filter((name) => (name === 'TEMPORAL_ADDRESS' ? !temporal : !env[name]));
+  if (missing.length > 0)
+    throw new UsageError(`set ${missing.join(' and ')} as for the cluster's processes; see "Many machines" in docs/operations.md`);
+  const { FEITIAN_TLS_CERTIFICATE: certificate, FEITIAN_TLS_KEY: key, FEITIAN_TEMPORAL_UI: ui } = env;
+  const tls = certificate && key ? { certificateFile: resolve(certificate), keyFile: resolve(key) } : undefined;
+  const kuafu = env.FEITIAN_NUWA!.split(',').map((each) => `${tls ? 'tls://' : ''}${each.trim().replace(/^\w+:\/\//, '')}`);
+  return {
+    name: env.FEITIAN_CLUSTER || 'local',
+    temporal: { address: temporal!.address, namespace: temporal!.namespace, ...(ui ? { ui } : {}) },
+    postgres: { url: env.FEITIAN_DATABASE_URL! },
+    nuwa: { kuafu, zookeeper: [] },
+    nodes: [],
+    processes: [],
+    admin: { keyFile },
+    ...(tls ? { tls } : {}),
+  };
+}
+
+/** The file has one address for each role. Says which it has taken, and which are missing. */
+function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, object> {
+  const entries: Record<string, object> = {};
+  for (const { name, endpoint } of ROLES.values()) {
+    if (!endpoint?.shown) continue;
+    const [first, ...others] = processes.flatMap(({ addresses }) => addresses[name] ?? []);
+    if (!first) {
+      say(`no ${name} runs at a fixed port, so the file has no address of ${endpoint.name}; run this again when one does`);
+      continue;
+    }
+    if (others.length > 0) say(`${name}: the file has ${first.address}, and not ${others.map(({ address }) => address).join(', ')}`);
+    const entry = JSON.stringify(endpoint.shown.entry(first.address));
+    entries[endpoint.shown.key] = JSON.parse(first.hasTls ? entry.replace('"http://', '"https://') : entry);
+  }
+  return entries;
+}

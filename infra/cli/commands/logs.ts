@@ -1,0 +1,82 @@
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import type { Command } from 'commander';
+import { pause } from '../../../services/base/pause.ts';
+import { parseMs } from '../../../services/base/units.ts';
+import { parseMoment } from '../../backup/archive/moment-text.ts';
+import { layoutOf } from '../../cluster/layout.ts';
+import { type LogLine, LogsReader } from '../../cluster/read-logs.ts';
+import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
+import { say, UsageError } from '../ui/action.ts';
+import { untilInterrupted } from '../ui/interrupt.ts';
+import { shownName } from '../ui/shown.ts';
+import { formatTime } from '../ui/units.ts';
+import { type VerbOptions, verb } from '../ui/verb.ts';
+
+type Options = VerbOptions & { since?: string; job?: string; follow?: boolean };
+
+const LOOK_EVERY_MS = 500;
+const LEVELS: Readonly<Record<number, string>> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error', 60: 'fatal' };
+
+export function register(program: Command): void {
+  verb(
+    program,
+    'logs [names...]',
+    'print the logs of all processes of a local cluster by time, or of the roles and nodes that you name; also while it is down',
+    'feitian logs --since 1h',
+    'feitian logs worker node-2 -f',
+    'feitian logs --job wordcount-1a2b3c',
+  )
+    .option('--since <time>', 'such as 10m, 10:30 or "2026-12-21 10:30" (default: 10m; with --job, all)')
+    .option('--job <id>', 'only lines that name this job or other workflow; for what its programs wrote, see feitian job logs')
+    .option('-f, --follow', 'keep printing')
+    .answer((names: string[], options: Options) => untilInterrupted((signal) => printLogs(names, options, signal)));
+}
+
+async function printLogs(names: readonly string[], { dir, json, job, since, follow }: Options, signal: AbortSignal): Promise<void> {
+  const { logs } = layoutOf(dir);
+  if (isWrittenByHand(dir))
+    throw new Error("the logs of this cluster are on its machines; under systemd, on each one: journalctl -u 'feitian-*' --since -10m");
+  if (!existsSync(logs)) throw new Error(`there is no cluster in ${dir}`);
+  const sinceMs = since === undefined && job !== undefined ? 0 : momentOf(since ?? '10m');
+  const isNamed = (process: string, name: string): boolean => `-${process}-`.includes(`-${name}-`);
+  const reader = new LogsReader(logs, (process) => names.length === 0 || names.some((name) => isNamed(process, name)));
+  const all = await reader.processes();
+  const unknown = names.find((name) => !all.some((process) => isNamed(process, name)));
+  if (unknown !== undefined) throw new UsageError(`there is no log of ${unknown}; there are ${all.join(', ')}`);
+  // The id must not be a part of a longer one. The workflows of a job's tasks add a slash.
+  const ofJob = job === undefined ? undefined : new RegExp(`(?<![\\w.-])${job.replaceAll(/[^\w]/g, '\\$&')}(?![\\w-]|\\.\\w)`);
+  let count = 0;
+  do {
+    for await (const line of reader.read(sinceMs)) {
+      if (signal.aborted) return;
+      if (ofJob && !ofJob.test(line.text)) continue;
+      count++;
+      if (!process.stdout.write(`${json ? JSON.stringify(line) : shownName(describe(line))}\n`)) await once(process.stdout, 'drain');
+    }
+    if (follow) await pause(LOOK_EVERY_MS, signal);
+  } while (follow && !signal.aborted);
+  if (count === 0 && !follow)
+    say(`no line${job === undefined ? '' : ` names ${job}`}${sinceMs > 0 ? ` since ${formatTime(sinceMs)}` : ''}`);
+}
+
+function momentOf(text: string): number {
+  const ago = parseMs(text);
+  const moment = ago === undefined ? parseMoment(text, Date.now()) : Date.now() - ago;
+  if (typeof moment !== 'number') throw new UsageError(`--since "${text}" is not a time such as 10m, 2h, 10:30 or "2026-12-21 10:30"`);
+  return moment;
+}
+
+function describe({ process, atMs, text }: LogLine): string {
+  const head = `${formatTime(atMs)}.${String(atMs % 1_000).padStart(3, '0')} ${process.padEnd(18)}`;
+  try {
+    const { level, msg, time: _time, pid: _pid, ...fields } = JSON.parse(text);
+    if (!LEVELS[level]) return `${head} ${text}`;
+    const shown = Object.entries(fields).map(
+      ([name, value]) => `${name}=${typeof value === 'string' && /^\S+$/.test(value) ? value : JSON.stringify(value)}`,
+    );
+    return [head, LEVELS[level], msg, ...shown].join(' ');
+  } catch {
+    return `${head} ${text}`; // not a line of Feitian's own
+  }
+}

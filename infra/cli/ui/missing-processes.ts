@@ -1,0 +1,35 @@
+/** The processes that a cluster without a launcher needs, and that Nuwa does not know. */
+import { childrenOf } from '../../../services/dayu/client.ts';
+import { NODES_PATH } from '../../../services/fuxi/contract.ts';
+import type { RegisteredProcess } from '../../cluster/registered-processes.ts';
+import type { RoleName } from '../../roles.ts';
+import type { Membership } from './cluster.ts';
+
+const WITHOUT: Partial<Record<RoleName, string>> = {
+  'pangu-master': 'no file can be opened',
+  'fuxi-master': 'no job gets a container',
+  'dayu-master': 'no service can be changed or moved',
+  worker: 'no job or rollout goes on',
+  shennong: 'alerts and jobs leave no record',
+};
+
+/** @returns one line for each, with what to do */
+export async function describeMissingProcesses({ cluster, nuwa }: Membership, processes: readonly RegisteredProcess[]): Promise<string[]> {
+  const runs = (role: string, node?: string): boolean =>
+    processes.some((each) => each.roles.includes(role) && (node === undefined || each.node === node));
+  const needed = {
+    ...WITHOUT,
+    ...(cluster.router ? { router: 'no service can be reached' } : {}),
+    ...(cluster.oss ? { oss: 'S3 clients get no answer' } : {}),
+  };
+  const nodes = (await childrenOf(nuwa, NODES_PATH)).map(({ path }) => path.slice(NODES_PATH.length + 1));
+  return [
+    ...Object.entries(needed).flatMap(([role, effect]) => (runs(role) ? [] : `no ${role} runs, so ${effect}. Start it on its machine`)),
+    ...nodes.flatMap((node) => {
+      const missing = ['pangu-chunk', 'tubo'].filter((role) => !runs(role, node));
+      return missing.length === 0
+        ? []
+        : `${node} has no ${missing.join(' and no ')}: it is down, hangs, or is cut off. Start it on its machine`;
+    }),
+  ];
+}

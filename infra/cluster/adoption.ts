@@ -1,0 +1,68 @@
+/**
+ * Takes over the processes that a dead launcher has left running, so that the cluster's users notice nothing.
+ *
+ * The new launcher plans the cluster as a start does, with the options and settings of the old one. It adopts each planned process that still runs, and starts
+ * the others.
+ */
+import { isSameProcess, killProcessGroup } from '../../services/base/process.ts';
+import { endProcesses } from './leftovers.ts';
+import { adoptRun, type ProcessSpec, processName } from './process-run.ts';
+import type { LauncherRecord } from './record.ts';
+import type { Supervisor } from './supervisor.ts';
+
+type Recorded = LauncherRecord['processes'][number];
+type Ready = NonNullable<LauncherRecord['ready']>;
+
+const isSetting = (name: string): boolean => /^(FEITIAN|TEMPORAL)_/.test(name);
+
+/** The variables that decide what a launcher starts. The others are not written to the disk, because they may be secrets of the user. */
+export const settingsOf = (env: Readonly<Record<string, string>>): Record<string, string> =>
+  Object.fromEntries(Object.entries(env).filter(([name]) => isSetting(name)));
+
+export class Adoption {
+  readonly record: LauncherRecord & { ready: Ready };
+  /** Those that run and are not adopted yet, by name. */
+  readonly #left: Map<string, Recorded>;
+
+  private constructor(record: LauncherRecord & { ready: Ready }, running: readonly Recorded[]) {
+    this.record = record;
+    this.#left = new Map(running.map((each) => [each.name, each]));
+  }
+
+  /** Undefined if the cluster has to start anew: nothing runs, it was starting or stopping, or it runs another build. */
+  static async find(record: LauncherRecord | undefined, own: Pick<Ready, 'dir' | 'build'>): Promise<Adoption | undefined> {
+    const ready = record?.ready;
+    if (!ready || ready.dir !== own.dir || ready.build !== own.build) return undefined;
+    const running: Recorded[] = [];
+    for (const each of record.processes)
+      if (await isSameProcess(each.pid, each.startTime)) running.push(each);
+      else await killProcessGroup(each.pid, each.startTime);
+    return running.length > 0 ? new Adoption({ ...record, ready }, running) : undefined;
+  }
+
+  get left(): Recorded[] {
+    return [...this.#left.values()];
+  }
+
+  /** Gives this process the settings of the old launcher, in place of its own. */
+  useSettings(): void {
+    for (const name of Object.keys(process.env)) if (isSetting(name)) delete process.env[name];
+    Object.assign(process.env, this.record.ready.settings);
+  }
+
+  /** Errors: StartFailed. */
+  async start(supervisor: Supervisor, spec: ProcessSpec): Promise<void> {
+    const name = processName(spec.role, spec.node ?? spec.instance);
+    const running = this.#left.get(name);
+    const stillRuns = running && (await isSameProcess(running.pid, running.startTime));
+    this.#left.delete(name);
+    if (stillRuns) supervisor.adopt(spec, adoptRun(running, running.address));
+    else await supervisor.start(spec);
+  }
+
+  /** Stops those that were not planned, such as a Prometheus that is no longer on PATH. */
+  async endOthers(): Promise<void> {
+    await endProcesses(this.left);
+    this.#left.clear();
+  }
+}

@@ -1,0 +1,49 @@
+/** A process asks the role `zhongkui` for its next token when half of the present one's time is over. It notices the new file as it does a copied one. */
+import { systemClock } from '../../services/base/clock.ts';
+import { messageOf } from '../../services/base/errors.ts';
+import type { Logger } from '../../services/base/log.ts';
+import { startLoop } from '../../services/base/loop.ts';
+import type { Identity } from '../../services/kuafu/guard-contract.ts';
+import { joinCluster } from '../../services/nuwa/client.ts';
+import { formatPublicKey, identityOf, readKeyFile, writeKeyFile } from '../../services/zhongkui/client.ts';
+import { tokensService, ZHONGKUI_TOKENS_SERVICE } from '../../services/zhongkui/tokens-contract.ts';
+
+const LOOK_MS = { min: 1_000, max: 3_600_000 };
+
+interface Renewal {
+  file: string;
+  cluster: string;
+  nuwa: readonly string[];
+  creator: string;
+  identity: Identity;
+  log: Logger;
+}
+
+export function keepTokenFresh(options: Renewal): void {
+  const { file, log } = options;
+  const round = async (): Promise<number> => {
+    const { keyPair, token } = await readKeyFile(file);
+    const { id, notBeforeMs, expiresAtMs } = identityOf({ keyPair, token: token! }).grant;
+    const leftMs = expiresAtMs - Date.now();
+    if (leftMs < (expiresAtMs - notBeforeMs) / 2)
+      try {
+        const next = await ask(options, { id, publicKey: formatPublicKey(keyPair) });
+        // Somebody may have copied another key there meanwhile.
+        if ((await readKeyFile(file)).token === token) await writeKeyFile(file, { keyPair, token: next });
+        log.info({ file }, 'token.renewed');
+      } catch (error) {
+        log.warn({ file, expires: new Date(expiresAtMs).toISOString(), error: messageOf(error) }, 'token.not_renewed');
+      }
+    return leftMs < 0 ? LOOK_MS.max : Math.min(LOOK_MS.max, Math.max(LOOK_MS.min, leftMs / 10));
+  };
+  startLoop({ name: 'token.renew', intervalMs: LOOK_MS.max, firstMs: 0, clock: systemClock, log, round });
+}
+
+async function ask(options: Renewal, request: { id: string; publicKey: string }): Promise<string> {
+  const { kuafu, leave } = await joinCluster(options);
+  try {
+    return (await kuafu.service(tokensService, `nuwa://${options.cluster}/${ZHONGKUI_TOKENS_SERVICE}/`).renew(request)).token;
+  } finally {
+    await leave();
+  }
+}

@@ -1,0 +1,110 @@
+/** The files with which systemd runs the processes of Feitian. See systemd.service(5), systemd.kill(5) and systemd.exec(5). */
+import { ROLE_NAMES, type RoleName } from '../roles.ts';
+
+export interface Unit {
+  /** Such as `feitian-tubo.service`. */
+  name: string;
+  /** The settings are a file of their own that only root can read, because they may have passwords. */
+  files: { path: string; mode: number; text: string }[];
+}
+
+export interface UnitFacts {
+  /** The program and the arguments that mean `feitian`. */
+  feitian: readonly string[];
+  user: string;
+  /** Where relative paths in the settings begin. */
+  workingDirectory: string;
+  /** Their disks must be mounted first. */
+  directories: readonly string[];
+  settings: Readonly<Record<string, string>>;
+}
+
+/** A role runs once on a machine, so one of them can name the process. */
+export function roleUnit(roles: readonly RoleName[], facts: UnitFacts): Unit {
+  const main = roles.includes('tubo') ? 'tubo' : ROLE_NAMES.find((role) => roles.includes(role))!;
+  // Units stop in the opposite order. Tubo's services need the others until they have ended.
+  const earlier =
+    main === 'tubo'
+      ? ROLE_NAMES.filter((role) => role !== main)
+      : ROLE_NAMES.slice(0, ROLE_NAMES.indexOf(main)).filter((role) => role !== 'tubo');
+  return unitOf(`feitian-${main}`, facts, {
+    unit: [
+      `Description=Feitian: ${roles.join(' ')}`,
+      `After=${earlier.map((role) => `feitian-${role}.service`).join(' ')}`,
+      'StartLimitIntervalSec=0',
+    ],
+    service: [
+      `ExecStart=${commandLine([...facts.feitian, 'run', ...roles])}`,
+      'Restart=always',
+      'RestartSec=1',
+      'TimeoutStopSec=30',
+      '# A process that hangs is killed, and started again.',
+      'WatchdogSec=90',
+      'WatchdogSignal=SIGKILL',
+      'NotifyAccess=all',
+      ...(main === 'tubo' ? OF_TUBO : []),
+    ],
+  });
+}
+
+const OF_TUBO = [
+  '# Services go on through a restart or a crash of Tubo. At a stop or a power-off, Tubo ends them in good order.',
+  'KillMode=process',
+  'KillSignal=SIGINT',
+  'RestartKillSignal=SIGTERM',
+];
+
+/** `options`: those of `feitian up`, with `--dir`. */
+export function localClusterUnit(name: string, dir: string, options: readonly string[], facts: UnitFacts): Unit {
+  return unitOf(`feitian-cluster-${name}`, facts, {
+    unit: [`Description=Feitian: the cluster ${name}`],
+    service: [
+      'Type=oneshot',
+      'RemainAfterExit=yes',
+      `ExecStart=${commandLine([...facts.feitian, 'up', ...options])}`,
+      `ExecStop=${commandLine([...facts.feitian, 'down', '--dir', dir])}`,
+      'TimeoutStopSec=120',
+    ],
+  });
+}
+
+function unitOf(name: string, facts: UnitFacts, lines: { unit: string[]; service: string[] }): Unit {
+  const { user, workingDirectory, directories, settings } = facts;
+  const texts = [user, workingDirectory, ...directories, ...facts.feitian, ...Object.values(settings)];
+  if (texts.some((text) => /\p{Cc}/u.test(text)))
+    throw new Error('a setting or a path has a line break or another control character, which a unit cannot hold');
+  const settingsFile = `/etc/feitian/${name}.env`;
+  const unit = [
+    '[Unit]',
+    ...lines.unit.filter((line) => line !== 'After='),
+    'Wants=network-online.target',
+    'After=network-online.target postgresql.service',
+    `RequiresMountsFor=${directories.map(quoted).join(' ')}`,
+    '',
+    '[Service]',
+    `User=${user}`,
+    `WorkingDirectory=-${workingDirectory.replaceAll('%', '%%')}`,
+    `EnvironmentFile=${settingsFile}`,
+    ...lines.service,
+    '# One program that runs out of memory must not stop the others.',
+    'OOMPolicy=continue',
+    'LimitNOFILE=1048576',
+    'TasksMax=infinity',
+    '',
+    '[Install]',
+    'WantedBy=multi-user.target',
+  ];
+  const variables = Object.entries(settings).map(([variable, value]) => `${variable}="${value.replaceAll(/["\\`$]/g, '\\$&')}"`);
+  return {
+    name: `${name}.service`,
+    files: [
+      { path: `/etc/systemd/system/${name}.service`, mode: 0o644, text: `${unit.join('\n')}\n` },
+      { path: settingsFile, mode: 0o600, text: `${variables.join('\n')}\n` },
+    ],
+  };
+}
+
+const quoted = (word: string): string =>
+  /^[\w@:,./=+-]+$/.test(word) ? word : `"${word.replaceAll(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
+
+const commandLine = (words: readonly string[]): string => words.map((word) => quoted(word).replaceAll('$', '$$$$')).join(' ');

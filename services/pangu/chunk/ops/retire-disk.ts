@@ -1,0 +1,12 @@
+import { ChunkError } from '../../chunk-contract.ts';
+import type { ChunkServerContext, Request } from '../context.ts';
+
+export async function retireDisk({ store: { disks }, log }: ChunkServerContext, { path }: Request<'retireDisk'>) {
+  const disk = disks.all.find((each) => each.path === path);
+  if (!disk) throw new ChunkError('DiskFailed', `this server has no disk ${path}`);
+  if (!disks.all.some((other) => other !== disk && other.takes))
+    throw new ChunkError('NoSpace', `no other disk of this server takes chunks`);
+  disk.retiring = true;
+  log.warn({ path }, 'disk.retiring');
+  return {};
+}

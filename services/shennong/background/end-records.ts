@@ -1,0 +1,41 @@
+import type { Clock } from '../../base/clock.ts';
+import type { Logger } from '../../base/log.ts';
+import { startLoop } from '../../base/loop.ts';
+import type { Anomaly } from '../contract.ts';
+import { rulesSchema, withoutAlert } from '../core/ended-alerts.ts';
+import type { AnomalyStore } from '../store.ts';
+
+const LOOK_MS = 10_000;
+/** A Prometheus that has just started has no data for some seconds. */
+const GONE_MS = 30_000;
+
+export interface EndOptions {
+  prometheus: string;
+  store: Pick<AnomalyStore, 'firing' | 'record'>;
+  clock: Clock;
+  log: Logger;
+  signal: AbortSignal;
+}
+
+const keyOf = ({ fingerprint, startsAtMs }: Anomaly): string => `${fingerprint} ${startsAtMs}`;
+
+/** Ends the records of alerts that Prometheus no longer has. An Alertmanager that was restarted has forgotten them, and never reports their end. */
+export function endRecords({ prometheus, store, clock, log, signal }: EndOptions): Promise<void> {
+  let goneSinceMs = new Map<string, number>();
+  const round = async (): Promise<void> => {
+    const before = goneSinceMs;
+    goneSinceMs = new Map();
+    const firing = await store.firing();
+    if (firing.length === 0) return;
+    const url = `${prometheus.replace(/\/+$/, '')}/api/v1/rules?type=alert`;
+    const response = await fetch(url, { signal: AbortSignal.any([signal, AbortSignal.timeout(LOOK_MS)]) });
+    if (!response.ok) throw new Error(`Prometheus answered ${response.status}`);
+    const gone = withoutAlert(firing, rulesSchema.parse(await response.json()));
+    const nowMs = clock.nowMs();
+    goneSinceMs = new Map(gone.map((each) => [keyOf(each), before.get(keyOf(each)) ?? nowMs]));
+    const ended = gone.map((each) => ({ ...each, state: 'resolved' as const, endsAtMs: goneSinceMs.get(keyOf(each))! }));
+    for (const { alert, node, summary } of await store.record(ended.filter(({ endsAtMs }) => nowMs - endsAtMs >= GONE_MS)))
+      log.info({ alert, node, summary }, 'alert.resolved');
+  };
+  return startLoop({ name: 'events.end', intervalMs: LOOK_MS, signal, clock, log, round }).ended;
+}

@@ -1,0 +1,29 @@
+/** Which firing records have no alert in Prometheus any more. */
+import { z } from 'zod';
+import type { Anomaly } from '../contract.ts';
+
+const ruleSchema = z.object({
+  name: z.string(),
+  /** `unknown` until it was evaluated. */
+  health: z.string(),
+  /** Pending ones too: after a restart of Prometheus, an alert that goes on is pending at first. */
+  alerts: z.array(z.object({ labels: z.record(z.string(), z.string()) })).nullish(),
+});
+
+/** The answer of `GET /api/v1/rules?type=alert`. */
+export const rulesSchema = z.object({ data: z.object({ groups: z.array(z.object({ rules: z.array(ruleSchema) })) }) });
+
+/** A record without a rule of its name comes from another sender, and stays. A record may have more labels: Prometheus adds its external ones. */
+export function withoutAlert<Record extends Pick<Anomaly, 'alert' | 'labels'>>(
+  firing: readonly Record[],
+  { data }: z.output<typeof rulesSchema>,
+): Record[] {
+  const all = data.groups.flatMap(({ rules }) => rules);
+  return firing.filter(({ alert, labels }) => {
+    const rules = all.filter(({ name }) => name === alert);
+    const isActive = rules.some(({ alerts }) =>
+      alerts?.some((each) => Object.entries(each.labels).every(([name, value]) => labels[name] === value)),
+    );
+    return rules.length > 0 && rules.every(({ health }) => health === 'ok') && !isActive;
+  });
+}

@@ -1,0 +1,63 @@
+/**
+ * What mends a trouble, and whether that is safe without a person. It is safe if it loses no data, and if the cluster keeps enough to work with. A fault that is
+ * everywhere must not make the cluster take itself apart, one node after the other.
+ */
+import type { RemedyPlan, Trouble } from '../remedy-contract.ts';
+
+export interface RemedyFacts {
+  /** Nodes that are up. `problem`: why it gets no new work. */
+  nodes: readonly { id: string; problem?: string | undefined }[];
+  /** Disks of the trouble's node. */
+  disks: readonly { path: string; state: string; freeBytes: number; totalBytes: number }[];
+  /** Whether a launcher runs the trouble's process, and would start it again. */
+  isSupervised: boolean;
+  /** The troubles whose alerts fire now. */
+  firing: readonly Trouble[];
+}
+
+const WORKING_SHARE_MIN = 2 / 3;
+/** The other disks must still be this empty afterwards. */
+const FREE_SHARE_MIN = 0.2;
+
+export function planRemedy(trouble: Trouble, facts: RemedyFacts): RemedyPlan {
+  switch (trouble.alert) {
+    case 'NodeSick':
+      return ofSickNode(trouble.node, facts);
+    case 'DiskSlow':
+      return ofSlowDisk(trouble.node, trouble.disk, facts);
+    case 'DiskAlmostFull':
+      return { action: { kind: 'cleanLogs', node: trouble.node }, text: `delete the logs on ${trouble.node} that are older than a day` };
+    case 'ProcessHangs': {
+      const { role, pid, host } = trouble;
+      if (facts.isSupervised) return { action: { kind: 'restart', pid }, text: `kill ${role} (process ${pid}), so that it starts again` };
+      return nothing(`no launcher runs ${role}. A unit of "feitian run --systemd" restarts it; otherwise kill process ${pid} on ${host}`);
+    }
+  }
+}
+
+const nothing = (text: string): RemedyPlan => ({ action: { kind: 'none' }, text });
+
+function ofSickNode(node: string, { nodes, firing }: RemedyFacts): RemedyPlan {
+  const own = nodes.find(({ id }) => id === node);
+  if (!own) return nothing(`${node} is not up`);
+  if (own.problem?.startsWith('drained:')) return nothing(`${node} is drained already`);
+  const isSick = (id: string): boolean => firing.some((each) => each.alert === 'NodeSick' && each.node === id);
+  const working = nodes.filter(({ id, problem }) => id !== node && problem === undefined && !isSick(id)).length;
+  const risk = working < WORKING_SHARE_MIN * nodes.length ? { risk: `only ${working} of ${nodes.length} nodes would take work` } : {};
+  return { action: { kind: 'drainJobs', node }, text: `drain ${node}, until: feitian fuxi undrain ${node}`, ...risk };
+}
+
+function ofSlowDisk(node: string, path: string, { disks, firing }: RemedyFacts): RemedyPlan {
+  const own = disks.find((disk) => disk.path === path);
+  if (own?.state !== 'healthy') return nothing(`the disk ${path} of ${node} takes no chunks any more`);
+  const isSlow = (disk: string): boolean => firing.some((each) => each.alert === 'DiskSlow' && each.node === node && each.disk === disk);
+  const others = disks.filter((disk) => disk !== own && disk.state === 'healthy' && !isSlow(disk.path));
+  const spareBytes = others.reduce((sum, { freeBytes, totalBytes }) => sum + freeBytes - FREE_SHARE_MIN * totalBytes, 0);
+  if (others.length === 0) {
+    const text = `move all files of ${node} to other nodes, until: feitian fs undrain ${node}`;
+    return { action: { kind: 'drainFiles', node }, text, risk: `${node} has no other disk that works well` };
+  }
+  const text = `move the chunks of ${path} to the other disks of ${node}, until its chunk server restarts`;
+  const risk = spareBytes < own.totalBytes - own.freeBytes ? { risk: 'the other disks would be nearly full' } : {};
+  return { action: { kind: 'retireDisk', node, path }, text, ...risk };
+}

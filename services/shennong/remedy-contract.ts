@@ -1,0 +1,40 @@
+/** A *remedy* is a workflow that mends a known trouble. The firing of an alert starts one. */
+import { z } from 'zod';
+
+export const REMEDY_WORKFLOW_TYPE = 'shennongRemedy';
+
+const node = z.string().min(1).max(255);
+
+/** The document of the workflow: an alert, with the labels that say where the trouble is. */
+export const troubleSchema = z.discriminatedUnion('alert', [
+  z.object({ alert: z.literal('NodeSick'), node }),
+  z.object({ alert: z.literal('DiskSlow'), node, disk: z.string().min(1) }),
+  z.object({
+    alert: z.literal('ProcessHangs'),
+    role: z.string(),
+    host: z.string(),
+    pid: z.coerce.number<string | number>().int().positive(),
+  }),
+  z.object({ alert: z.literal('DiskAlmostFull'), node }),
+]);
+export type Trouble = z.output<typeof troubleSchema>;
+
+export interface RemedyPlan {
+  action:
+    | { kind: 'drainJobs' | 'drainFiles' | 'cleanLogs'; node: string }
+    | { kind: 'retireDisk'; node: string; path: string }
+    | { kind: 'restart'; pid: number }
+    | { kind: 'none' };
+  /** For people: what it does, or why it does nothing. */
+  text: string;
+  /** Why a person must approve it. */
+  risk?: string;
+}
+
+/** Answer of the query `progress`, the result, and the memo `remedy`. */
+export interface RemedyProgress {
+  alert: string;
+  /** `left`: nothing was done. */
+  phase: 'planning' | 'waiting' | 'mending' | 'done' | 'left' | 'failed';
+  text: string;
+}

@@ -1,0 +1,50 @@
+import type { Caller } from '../../kuafu/guard-contract.ts';
+import { ZhongkuiError } from '../contract.ts';
+import { issue, TOKEN_TTL_MS_MAX } from '../issuer.ts';
+import { ADMIN, ensureIdentity, type KeyDirectory, openIssuer } from '../key-directory.ts';
+import { readKeyFile } from '../keys/identity-file.ts';
+import { parsePublicKey } from '../keys/key-pair.ts';
+import type { IssuedRecord } from '../store.ts';
+
+/**
+ * Renews the token of a process, with the rights and the lifetime of the newest one that its key got. Tokens of people and delegated ones end as they were meant
+ * to.
+ */
+export async function renewToken(
+  keys: KeyDirectory,
+  { id, publicKey }: { id: string; publicKey: string },
+  caller: Pick<Caller, 'name' | 'key'>,
+  nowMs: number,
+): Promise<{ token: string }> {
+  const [issuer, holder, present] = [await openIssuer(keys), parsePublicKey(publicKey), await keys.store.get(id)];
+  const isCallers = present?.holder === caller.key && holder.fingerprint === caller.key && present.name === caller.name;
+  if (!isCallers || !present.name.startsWith('service/') || present.expiresAtMs < nowMs)
+    throw new ZhongkuiError('NoSuchKey', 'only a process can renew a token: its own, which this issuer has made and which has not expired');
+  // Other machines may not trust the new key yet.
+  if (present.issuer !== issuer.keyPair.fingerprint)
+    throw new ZhongkuiError('NoSuchKey', "the issuer's key was replaced: run feitian key roles, and copy its files to the machines");
+  const newest = (await newestOf(keys, present))!;
+  if (present.revoked || newest.revoked) throw new ZhongkuiError('TokenRevoked', `the token of ${present.name} was revoked`);
+  return { token: (await issue(issuer, { ...termsOf(newest), holder }, nowMs)).token };
+}
+
+/** The administrator's key is in the directory itself. A revoked one is left as it is. */
+export async function renewAdmin(keys: KeyDirectory, nowMs: number): Promise<void> {
+  const file = keys.fileOf(ADMIN);
+  const { fingerprint } = (await readKeyFile(file)).keyPair;
+  const [issuer, newest] = [await openIssuer(keys), await newestOf(keys, { name: ADMIN, holder: fingerprint })];
+  if (!newest || newest.revoked || newest.issuer !== issuer.keyPair.fingerprint || (await keys.store.get(fingerprint))?.revoked) return;
+  await ensureIdentity(issuer, file, termsOf(newest), nowMs);
+}
+
+const newestOf = async (
+  { store }: KeyDirectory,
+  { name, holder }: Pick<IssuedRecord, 'name' | 'holder'>,
+): Promise<IssuedRecord | undefined> => (await store.list()).findLast((each) => each.name === name && each.holder === holder);
+
+/** Tokens end at whole seconds. */
+const termsOf = ({ name, capabilities, issuedAtMs, expiresAtMs }: IssuedRecord) => ({
+  name,
+  capabilities,
+  ttlMs: Math.min(TOKEN_TTL_MS_MAX, Math.round((expiresAtMs - issuedAtMs) / 1_000) * 1_000),
+});

@@ -1,0 +1,87 @@
+/** Mends the trouble of one alert. If that is not safe, it waits until a person approves it, or until the alert has ended. */
+import {
+  CancellationScope,
+  condition,
+  defineUpdate,
+  executeChild,
+  isCancellation,
+  proxyActivities,
+  setCurrentDetails,
+  setHandler,
+  upsertMemo,
+  upsertSearchAttributes,
+  workflowInfo,
+} from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { codeBlock } from '../../services/base/code-block.ts';
+import { schemaProblems } from '../../services/base/problems.ts';
+import { formatBytes } from '../../services/base/units.ts';
+import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
+import { type RemedyPlan, type RemedyProgress, type Trouble, troubleSchema } from '../../services/shennong/remedy-contract.ts';
+import { agentOf } from '../dayu/node-orders.ts';
+import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
+import { invalidDocument } from '../invalid-document.ts';
+import { progressQuery } from '../long-work.ts';
+import { explained, rootOf } from '../root-of.ts';
+
+const retry = { initialInterval: '1 second', maximumInterval: '10 seconds' } as const;
+const quick = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry: { ...retry, maximumAttempts: 10 } });
+const { awaitAlertEnd } = proxyActivities<Activities>({ startToCloseTimeout: '365 days', heartbeatTimeout: '30 seconds', retry });
+
+const DAY_MS = 86_400_000;
+
+export async function shennongRemedy(document: unknown): Promise<RemedyProgress> {
+  const parsed = troubleSchema.safeParse(document);
+  if (!parsed.success) throw invalidDocument('InvalidRemedy', schemaProblems(parsed.error));
+  const trouble = parsed.data;
+  let progress: RemedyProgress = { alert: trouble.alert, phase: 'planning', text: '' };
+  let isApproved: boolean | undefined;
+  const enter = (phase: RemedyProgress['phase'], text: string): RemedyProgress => {
+    progress = { ...progress, phase, text };
+    const hint = phase === 'waiting' ? ['', 'Send the update `approve` or `abort`.'] : [];
+    setCurrentDetails([`**${trouble.alert}**: ${phase}`, '', ...codeBlock(text), ...hint].join('\n'));
+    upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
+    upsertMemo({ remedy: progress });
+    return progress;
+  };
+  const validator = (): void => {
+    if (progress.phase !== 'waiting' || isApproved !== undefined)
+      throw new Error(`this remedy waits for no decision: it is ${progress.phase}`);
+  };
+  setHandler(progressQuery, () => progress, { description: 'What it does, or has done' });
+  setHandler(defineUpdate('approve'), () => void (isApproved = true), { validator, description: 'Do it in spite of the risk' });
+  setHandler(defineUpdate('abort'), () => void (isApproved = false), { validator, description: 'Do nothing' });
+
+  try {
+    const { action, text, risk } = await quick.planRemedy.executeWithOptions({ summary: 'plan the remedy' }, [trouble]);
+    if (action.kind === 'none') return enter('left', text);
+    if (risk !== undefined) {
+      enter('waiting', `${text}. It needs an approval, because ${risk}`);
+      await untilAlertEnds(trouble, () => isApproved !== undefined);
+      if (!isApproved) return enter('left', isApproved === false ? `aborted: ${text}` : 'the alert has ended');
+    }
+    enter('mending', text);
+    return enter('done', `${text}${await mend(action)}`);
+  } catch (error) {
+    enter(isCancellation(error) ? 'left' : 'failed', isCancellation(error) ? `cancelled: ${progress.text}` : rootOf(error).message);
+    throw explained(error);
+  }
+}
+
+async function untilAlertEnds(trouble: Trouble, orUntil: () => boolean): Promise<void> {
+  const scope = new CancellationScope();
+  await scope.run(() => Promise.race([condition(orUntil), awaitAlertEnd.executeWithOptions({ summary: 'watch the alert' }, [trouble])]));
+  scope.cancel();
+}
+
+/** @returns what to add to the plan's text */
+async function mend(action: Exclude<RemedyPlan['action'], { kind: 'none' }>): Promise<string> {
+  const { workflowId } = workflowInfo();
+  if (action.kind === 'restart') await quick.killProcess({ pid: action.pid });
+  else if (action.kind === 'retireDisk') await quick.retireDisk({ node: action.node, path: action.path });
+  else if (action.kind === 'drainJobs') await quick.drainSickNode({ node: action.node, reason: `it is sick, see ${workflowId}` });
+  else if (action.kind === 'drainFiles')
+    await executeChild(PANGU_WORKFLOWS.drain, { workflowId: `${workflowId}-drain`, args: [{ nodes: [action.node], user: 'shennong' }] });
+  else return `: ${formatBytes(await agentOf(action.node).cleanLogs({ olderThanMs: DAY_MS }))} freed`;
+  return '';
+}
