@@ -79,6 +79,7 @@ export const remediesSuite = (cluster: () => TestCluster) =>
       process.kill(pid, 'SIGSTOP');
       await expect.poll(hanging, { interval: 500 }).toContain(`pid="${pid}"`);
       expect((await feitian(['dayu', 'ps', '--dir', cluster().dir])).stderr).toContain('no answer from node-3');
+      expect(await run('status')).toMatch(new RegExp(`node-3 +${pid} +silent.*kill -KILL ${pid}`, 's'));
 
       const labels = Object.fromEntries([...(await hanging())!.matchAll(/(\w+)="(.*?)"/g)].map(([, name, value]) => [name, value]));
       await (await fire('ProcessHangs', labels)).until('done');

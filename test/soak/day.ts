@@ -44,13 +44,17 @@ export async function run({ minutes, say }: { minutes: number; say: (line: strin
     const { prometheus, alertmanager, router } = cluster.info;
     assert(prometheus && alertmanager, 'this needs Prometheus and Alertmanager on PATH');
 
-    step('an app, and a job');
+    step('an app, a job, and a database');
     const app = await writeSmallApp(join(place, 'app'));
     await must('app', 'push', app);
     await must('app', 'scale', 'hello', '2');
     const requests = new SteadyRequests(router!.http, { repeats: true });
     await must('fs', 'put', 'README.md', 'docs', '/books');
     await must('job', 'submit', 'infra/examples/wordcount-awk.json', '--wait');
+    await must('sql', '-e', 'select 1');
+    await must('oss', 'mb', 'photos');
+    await must('rds', 'create', 'shop');
+    const lost = JSON.parse(await must('rds', 'status', 'shop', '--json')).primary === 'node-3' ? 'node-1' : 'node-3';
 
     step('five deployments in a row, a restart, and a drain');
     for (let count = 1; count <= 5; count++) await must('app', 'env', 'hello', `COUNT=${count}`);
@@ -68,11 +72,11 @@ export async function run({ minutes, say }: { minutes: number; say: (line: strin
     await inDir(dir, ['app', 'push', await writeSmallApp(app, { status: '500' })], 1);
 
     step('a node is lost, and comes back while Alertmanager restarts');
-    await cluster.holdNode('node-3');
+    await cluster.holdNode(lost);
     await untilAlert('NodeDown', 'firing');
     const { pid } = (await cluster.refresh()).processes.find(({ role }) => role === 'alertmanager')!;
     process.kill(pid, 'SIGSTOP');
-    await cluster.releaseNode('node-3');
+    await cluster.releaseNode(lost);
     await until('the end in Prometheus', async () =>
       (await rulesOf(prometheus)).every(({ name, state }) => name !== 'NodeDown' || state === 'inactive'),
     );
@@ -102,6 +106,11 @@ export async function run({ minutes, say }: { minutes: number; say: (line: strin
     await requests.stop();
     const fired = (await events()).map(({ alert, state }) => `${alert} ${state}`).sort();
     assert.deepEqual(fired, ['NodeDown resolved', 'ProcessHangs resolved']);
+    // Some rules wait longer than this day lasts.
+    assert.deepEqual(
+      (await rulesOf(prometheus)).filter(({ state, health }) => state !== 'inactive' || health !== 'ok').map(({ name }) => name),
+      [],
+    );
     assert.equal((await must('health')).trim(), 'all is well');
     step(`the records: ${fired.join(', ')}`);
   } finally {

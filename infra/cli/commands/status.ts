@@ -12,7 +12,7 @@ import { describeArchive, readArchive } from '../ui/archive-view.ts';
 import { inCluster, type Membership } from '../ui/cluster.ts';
 import { colors as pc } from '../ui/colors.ts';
 import { commandIdentity } from '../ui/identity.ts';
-import { describeMissingProcesses } from '../ui/missing-processes.ts';
+import { describeMissingProcesses, describeSilent, silentProcesses } from '../ui/missing-processes.ts';
 import { describeMissingServices } from '../ui/missing-services.ts';
 import { asAddress, callingServers } from '../ui/nuwa.ts';
 import { askGroup, type GroupView, viewAsJson, viewOf } from '../ui/nuwa-group.ts';
@@ -68,7 +68,9 @@ async function askCluster(dir: string, now: typeof ELSEWHERE): Promise<{ registe
     hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
   const ask = async (member: Membership) => {
     const registered = await registeredProcesses(member.nuwa);
-    const ofProcesses = now === ELSEWHERE ? await describeMissingProcesses(member, registered) : [];
+    const silent = silentProcesses(now.processes, registered);
+    for (const each of silent) each.state = 'silent';
+    const ofProcesses = now === ELSEWHERE ? await describeMissingProcesses(member, registered) : silent.map(describeSilent);
     const hasMaster = registered.some(({ roles }) => roles.includes('dayu-master'));
     const ofServices = hasMaster ? await describeMissingServices(member).catch(unknown('the services')) : [];
     return { ...(now === ELSEWHERE ? { registered } : {}), missing: [...ofProcesses, ...ofServices] };

@@ -1,8 +1,10 @@
-/** The processes that a cluster without a launcher needs, and that Nuwa does not know. */
+/** The processes that a cluster needs, and that Nuwa does not know. */
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { NODES_PATH } from '../../../services/fuxi/contract.ts';
+import type { ProcessStatus } from '../../cluster/events.ts';
+import { processName } from '../../cluster/process-run.ts';
 import type { RegisteredProcess } from '../../cluster/registered-processes.ts';
-import type { RoleName } from '../../roles.ts';
+import { isRoleName, type RoleName } from '../../roles.ts';
 import type { Membership } from './cluster.ts';
 
 const WITHOUT: Partial<Record<RoleName, string>> = {
@@ -13,7 +15,7 @@ const WITHOUT: Partial<Record<RoleName, string>> = {
   shennong: 'alerts and jobs leave no record',
 };
 
-/** @returns one line for each, with what to do */
+/** For a cluster without a launcher. @returns one line for each, with what to do */
 export async function describeMissingProcesses({ cluster, nuwa }: Membership, processes: readonly RegisteredProcess[]): Promise<string[]> {
   const runs = (role: string, node?: string): boolean =>
     processes.some((each) => each.roles.includes(role) && (node === undefined || each.node === node));
@@ -33,3 +35,17 @@ export async function describeMissingProcesses({ cluster, nuwa }: Membership, pr
     }),
   ];
 }
+
+/** A process registers a moment after it is ready. */
+const REGISTERS_MS = 15_000;
+
+/** The processes that a launcher holds to be ready, and that Nuwa does not know. Postgres, Temporal and the monitoring programs never register. */
+export function silentProcesses(started: readonly ProcessStatus[], registered: readonly RegisteredProcess[]): ProcessStatus[] {
+  const registers = (role: string): boolean => isRoleName(role) || role === 'masters' || role === 'node';
+  return started.filter(
+    ({ role, pid, uptimeMs = 0 }) => registers(role) && uptimeMs > REGISTERS_MS && !registered.some((each) => each.pid === pid),
+  );
+}
+
+export const describeSilent = ({ role, node, instance, pid }: ProcessStatus): string =>
+  `${processName(role, node ?? instance)} runs, but has no session in Nuwa. If that lasts, it hangs; the launcher starts it again after: kill -KILL ${pid}`;

@@ -4,7 +4,6 @@
  */
 import { rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { killProcessGroup } from '../../base/process.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
@@ -21,7 +20,7 @@ import {
 } from '../contract.ts';
 import { instanceNames, roleIn } from '../core/instances.ts';
 import { storageFailure } from '../storage-failure.ts';
-import { askPage } from './ask-page.ts';
+import { askPages } from './ask-page.ts';
 import type { Changes } from './changes.ts';
 import type { Adopted, InstanceName, Past, RoleInstance } from './instance.ts';
 import { findLife } from './life.ts';
@@ -31,7 +30,7 @@ import { Orders } from './orders.ts';
 import type { Places } from './places.ts';
 import { ensureRelease, keepReleases } from './releases.ts';
 import { type ApplicationState, type InstanceRecord, StateFile } from './state-file.ts';
-import { type Verdict, watchAnswers } from './watch-answers.ts';
+import { watchAnswers } from './watch-answers.ts';
 
 export interface ApplicationOptions {
   application: string;
@@ -137,7 +136,7 @@ export class Application {
       await orAborted(this.#converge({ mend: true, startedBeforeMs }), given);
       heartbeat(`waiting until ${application} ${version} is healthy`);
       await this.#untilServing(healthyWithinMs, given);
-      if (page) await this.#askPages(page.path, healthyWithinMs, given);
+      if (page) await askPages([...this.#instances.values()], { path: page.path, withinMs: healthyWithinMs, signal: given });
       heartbeat(`waiting until the instances of ${application} before have answered their requests`);
       await orAborted(this.#untilFinished(), given);
       await keepReleases(this.places, [deployment.release.digest, ...(this.#state.previous ? [this.#state.previous] : [])]);
@@ -169,7 +168,7 @@ export class Application {
     if (all().length === 0) throw new DayuError('Unhealthy', `no instance of ${application} is running on ${node}`);
     const over = new AbortController();
     const watching = AbortSignal.any([signal, over.signal]);
-    const judging = this.#watchAnswers(rolloutMs, watching);
+    const judging = watchAnswers(this.#options.nuwa, all(), { rolloutMs, signal: watching });
     const worse = judging.then((verdicts) => (verdicts.some(({ isWorse }) => isWorse) ? undefined : new Promise<never>(() => {})));
     const checking = changes.until(() => all().find(({ state }) => state !== 'healthy'), { signal: watching, withinMs: ms });
     const ill = await Promise.race([checking, worse]).finally(() => over.abort());
@@ -184,32 +183,6 @@ export class Application {
       const answers = verdicts.find(({ role }) => role === instance.role)?.text;
       return answers === undefined ? instance : { ...instance, answers };
     });
-  }
-
-  /** Instances whose answers a rollout judges. */
-  #answering(): RoleInstance[] {
-    return [...this.#instances.values()].filter(({ descriptor }) => 'http' in descriptor.ports && !descriptor.health.ignoreAnswers);
-  }
-
-  async #watchAnswers(rolloutMs: number | undefined, signal: AbortSignal): Promise<Verdict[]> {
-    const instances = this.#answering().map((instance) => instance.toInstance());
-    if (rolloutMs === undefined || instances.length === 0) return [];
-    return await watchAnswers(this.#options.nuwa, instances, { rolloutMs, signal }).catch((error) =>
-      instances.map(({ role }) => ({ role, isWorse: false, text: `answers not judged: ${messageOf(error)}` })),
-    );
-  }
-
-  /** A chosen path is for the role `web`, if there is one. A role with an HTTP check of its own needs no other. Errors: Unhealthy. */
-  async #askPages(path: string | undefined, withinMs: number, signal: AbortSignal): Promise<void> {
-    const hasWeb = Object.hasOwn(this.#state.desired!.release.descriptor.roles, 'web');
-    const ask = async (instance: RoleInstance): Promise<void> => {
-      const own = hasWeb && instance.role !== 'web' ? undefined : path;
-      const { ports, health } = instance.descriptor;
-      if (!('http' in ports) || (own === undefined && (health.http || health.ignoreAnswers))) return;
-      const problem = await askPage(instance.toInstance(), { path: own, withinMs, signal });
-      if (problem !== undefined) throw await instance.failure('Unhealthy', problem);
-    };
-    await Promise.all([...this.#instances.values()].map(ask));
   }
 
   /** Stops the instances, but keeps them in the saved state, so that they start again with the agent. */

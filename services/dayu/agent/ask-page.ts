@@ -1,7 +1,9 @@
 /** The part of a gate that asks a new instance for a page. */
 import { pause } from '../../base/pause.ts';
 import type { Instance } from '../contract.ts';
+import { rolesWithPage } from '../core/rollout.ts';
 import { statusOf } from './health.ts';
+import type { RoleInstance } from './instance.ts';
 
 const TRIES = 3;
 const PAUSE_MS = 500;
@@ -11,14 +13,29 @@ const UNAVAILABLE = 503;
 /** The answer of servers that know no GET. */
 const NOT_IMPLEMENTED = 501;
 
+interface Asking {
+  path: string | undefined;
+  withinMs: number;
+  signal: AbortSignal;
+}
+
+/** A role with an HTTP check of its own is asked only for a path that somebody chose. Errors: Unhealthy. */
+export async function askPages(instances: readonly RoleInstance[], asking: Asking): Promise<void> {
+  const ask = async (instance: RoleInstance): Promise<void> => {
+    const path = rolesWithPage(instance.deployment.release.descriptor).includes(instance.role) ? asking.path : undefined;
+    const { ports, health } = instance.descriptor;
+    if (!('http' in ports) || (path === undefined && (health.http || health.ignoreAnswers))) return;
+    const problem = await askPage(instance.toInstance(), { ...asking, path });
+    if (problem !== undefined) throw await instance.failure('Unhealthy', problem);
+  };
+  await Promise.all(instances.map(ask));
+}
+
 /**
  * A path that somebody chose must answer with 200 to 299. Otherwise `/` is asked, and only an error of the server counts: the service may have no such page.
  * @returns the problem
  */
-export async function askPage(
-  { application, ports }: Instance,
-  { path, withinMs, signal }: { path: string | undefined; withinMs: number; signal: AbortSignal },
-): Promise<string | undefined> {
+async function askPage({ application, ports }: Instance, { path, withinMs, signal }: Asking): Promise<string | undefined> {
   const untilMs = performance.now() + withinMs;
   // Frameworks refuse host names that they don't know, before the app's own code runs.
   const request = { port: ports.http!, path: path ?? '/', headers: { host: `${application}.localhost` } };

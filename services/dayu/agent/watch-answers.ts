@@ -1,13 +1,16 @@
 /** The part of a gate that looks at the requests of the routers. */
 import { z } from 'zod';
-import { unless } from '../../base/errors.ts';
+import { messageOf, unless } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { ANSWERS_EVERY_MS, ANSWERS_PATH, ANSWERS_WANTED_PATH, type InstanceAnswers, instanceAnswersSchema } from '../answers-contract.ts';
 import type { Instance } from '../contract.ts';
 import { judgeAnswers } from '../core/judge-answers.ts';
+import type { RoleInstance } from './instance.ts';
 
-export interface Verdict {
+type Nuwa = Pick<NuwaClient, 'create' | 'delete' | 'list'>;
+
+interface Verdict {
   role: string;
   isWorse: boolean;
   text: string;
@@ -15,13 +18,22 @@ export interface Verdict {
 
 /**
  * Compares the instances of one application on this node with those that ran when the rollout began, until the signal aborts or a role is worse.
- * `rolloutMs`: how long ago it began. @returns the last verdict on each role
+ * `rolloutMs`: how long ago it began; without it, nothing is judged. @returns the last verdict on each role
  */
 export async function watchAnswers(
-  nuwa: Pick<NuwaClient, 'create' | 'delete' | 'list'>,
-  instances: readonly Instance[],
-  { rolloutMs, signal }: { rolloutMs: number; signal: AbortSignal },
+  nuwa: Nuwa,
+  all: readonly RoleInstance[],
+  { rolloutMs, signal }: { rolloutMs: number | undefined; signal: AbortSignal },
 ): Promise<Verdict[]> {
+  const judged = all.filter(({ descriptor }) => 'http' in descriptor.ports && !descriptor.health.ignoreAnswers);
+  if (rolloutMs === undefined || judged.length === 0) return [];
+  const instances = judged.map((instance) => instance.toInstance());
+  return await watch(nuwa, instances, rolloutMs, signal).catch((error) =>
+    judged.map(({ role }) => ({ role, isWorse: false, text: `answers not judged: ${messageOf(error)}` })),
+  );
+}
+
+async function watch(nuwa: Nuwa, instances: readonly Instance[], rolloutMs: number, signal: AbortSignal): Promise<Verdict[]> {
   const { application, node } = instances[0]!;
   const beganAtMs = performance.now() - rolloutMs;
   const wanted = `${ANSWERS_WANTED_PATH}/${application}.${node}`;
@@ -37,7 +49,7 @@ export async function watchAnswers(
   }
 }
 
-async function reportsOf(nuwa: Pick<NuwaClient, 'list'>, application: string): Promise<InstanceAnswers[]> {
+async function reportsOf(nuwa: Nuwa, application: string): Promise<InstanceAnswers[]> {
   const listed = await nuwa.list(`${ANSWERS_PATH}/${application}`).catch(unless('NoNode'));
   return (listed?.children ?? []).flatMap(({ value }) => z.array(instanceAnswersSchema).parse(JSON.parse(Buffer.from(value).toString())));
 }

@@ -5,7 +5,16 @@
  */
 import { z } from 'zod';
 import { schemaProblems } from '../../base/problems.ts';
-import { type Placement, type PlanFacts, type Problem, type Removal, type Rollout, removalSchema, rolloutSchema } from '../contract.ts';
+import {
+  type Descriptor,
+  type Placement,
+  type PlanFacts,
+  type Problem,
+  type Removal,
+  type Rollout,
+  removalSchema,
+  rolloutSchema,
+} from '../contract.ts';
 
 // Workflows may not compile code at run time. Zod's interpreter gives the same results.
 z.config({ jitless: true });
@@ -63,4 +72,10 @@ export function judgesAnswers(
   const isOther = ({ version, configuration }: Placement): boolean =>
     version !== deployment.release.version || configuration !== deployment.configuration.version;
   return placements.length === 0 || placements.some(isOther);
+}
+
+/** The roles that `gate.health` is for: `web`, or else all that have a port named `http`. */
+export function rolesWithPage({ roles }: Descriptor): string[] {
+  const all = Object.keys(roles).filter((role) => 'http' in roles[role]!.ports);
+  return all.includes('web') ? ['web'] : all;
 }

@@ -4,6 +4,7 @@ import { KuafuError } from '../../../kuafu/contract.ts';
 import { DayuError, type Descriptor, type PlanFacts, type Rollout } from '../../contract.ts';
 import { assertScalable, wantedInstances } from '../../core/instances.ts';
 import { plan } from '../../core/planner.ts';
+import { rolesWithPage } from '../../core/rollout.ts';
 import { applications, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { isStopped } from '../describe-application.ts';
@@ -50,6 +51,8 @@ async function begin(
   if (own) throw new DayuError('RolloutInProgress', `this run has already ended: ${own.state}`, { details: { workflowId } });
 
   const facts = await gather(tx, rollout, nodes);
+  if (rollout.gate.health?.startsWith('/') && rolesWithPage(facts.deployment.release.descriptor).length === 0)
+    throw new DayuError('InvalidRollout', `gate.health names a path, but no role of ${application} ${version} has a port named "http"`);
   if (!facts.wanted) plan(rollout, facts); // throws the same errors as in the workflow
   const [holder] = await tx
     .select()
