@@ -58,7 +58,7 @@ export const dayuAlerts: AlertGroup = {
     {
       name: 'ServiceSlow',
       // Services differ too much for one limit, so each is compared with its own past.
-      expression: `${meanSeconds('2m')} > 1 and ${meanSeconds('2m')} > 3 * ${meanSeconds('6h', ' offset 10m')} and ${requests('[2-5]xx')} > 0.2`,
+      expression: `${meanSeconds('2m')} > 1 and ${meanSeconds('2m')} > 3 * ${meanSeconds('6h', ' offset 10m')} and ${requests('[2-5]xx|cut')} > 0.2`,
       for: '3m',
       severity: 'warning',
       summary: 'Requests to {{ $labels.service }} of {{ $labels.application }} take {{ $value | humanizeDuration }} on average',

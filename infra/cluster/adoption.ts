@@ -56,7 +56,7 @@ export class Adoption {
     const running = this.#left.get(name);
     const stillRuns = running && (await isSameProcess(running.pid, running.startTime));
     this.#left.delete(name);
-    if (stillRuns) supervisor.adopt(spec, adoptRun(running, running.address));
+    if (stillRuns) supervisor.adopt(spec, adoptRun(running, running.address), running.readySinceMs);
     else await supervisor.start(spec);
   }
 

@@ -236,7 +236,8 @@ class Launcher {
     const { sql } = cluster.info;
     if (sql)
       Object.assign(sql, {
-        user: await this.#step('access keys', () => ensureAccessKeys(layout, cluster.info)),
+        // An adopted process may hang. The launcher must be ready all the same, so that it can start that process again.
+        user: adoption?.record.ready.sqlUser ?? (await this.#step('access keys', () => ensureAccessKeys(layout, cluster.info))),
         passwordFile: layout.sqlPasswordFile,
       });
     await cluster.markTemporal();
@@ -362,7 +363,9 @@ class Launcher {
     const processes = [...this.#supervisor.started(), ...(this.#adoption?.left ?? [])];
     const record = { launchId: this.#launchId, ports, processes };
     if (this.#isDownWanted || (!this.#adoption && this.#state !== 'ready')) return record;
-    return { ...record, ready: { dir: this.#layout.dir, build: BUILD, shape: this.#shape, settings: settingsOf(definedOf(process.env)) } };
+    const sqlUser = this.#cluster?.info.sql?.user ?? this.#adoption?.record.ready.sqlUser;
+    const settings = settingsOf(definedOf(process.env));
+    return { ...record, ready: { dir: this.#layout.dir, build: BUILD, shape: this.#shape, settings, sqlUser } };
   }
 
   /** Waits until the cluster is ready. Fails when it is stopping. */

@@ -19,6 +19,8 @@ const recordSchema = z.object({
       /** Processes with lower numbers are stopped first. */
       stopTier: z.number().int(),
       address: z.string().optional(),
+      /** By the wall clock. */
+      readySinceMs: z.number().optional(),
     }),
   ),
   ports: z.array(z.number().int()),
@@ -29,6 +31,7 @@ const recordSchema = z.object({
       build: z.string().optional(),
       shape: z.custom<ClusterShape>((shape) => typeof shape === 'object' && shape !== null),
       settings: z.record(z.string(), z.string()),
+      sqlUser: z.string().optional(),
     })
     .optional(),
 });

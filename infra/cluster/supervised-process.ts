@@ -54,11 +54,12 @@ export class SupervisedProcess {
     await this.#awaitReady(await begun);
   }
 
-  /** Supervises a process that another launcher has started. */
-  async adopt(run: ProcessRun): Promise<void> {
+  /** Supervises a process that another launcher has started, and that has been ready for `upMs`. */
+  async adopt(run: ProcessRun, upMs = 0): Promise<void> {
     this.run = run;
     this.#supervision = this.#supervise(run);
     await this.#awaitReady(run);
+    if (this.readyAtMs !== undefined) this.readyAtMs -= upMs;
   }
 
   /** Stops the process cleanly and starts it in another way. Rejects if it then ends before it is ready. */

@@ -38,8 +38,8 @@ export class Supervisor {
   }
 
   /** Supervises a process that another launcher has started. */
-  adopt(spec: ProcessSpec, run: ProcessRun): void {
-    void this.#add(spec).adopt(run);
+  adopt(spec: ProcessSpec, run: ProcessRun, readySinceMs = Date.now()): void {
+    void this.#add(spec).adopt(run, Math.max(0, Date.now() - readySinceMs));
   }
 
   #add(spec: ProcessSpec): SupervisedProcess {
@@ -110,9 +110,17 @@ export class Supervisor {
   /** Processes for the launcher's record: all that were ever started, with what identifies them uniquely. */
   started(): LauncherRecord['processes'] {
     const begun = this.#processes.filter(({ run }) => run && run.pid > 0);
-    return begun.map(({ name, run, address, spec: { stopSignal, stopTier } }) => {
+    return begun.map(({ name, run, address, readyAtMs, spec: { stopSignal, stopTier } }) => {
       const { pid, startTime } = run!;
-      return { name, pid, startTime, stopSignal, stopTier, address };
+      return {
+        name,
+        pid,
+        startTime,
+        stopSignal,
+        stopTier,
+        address,
+        readySinceMs: readyAtMs === undefined ? undefined : Date.now() - (performance.now() - readyAtMs),
+      };
     });
   }
 

@@ -125,7 +125,8 @@ export class Router {
     this.#count(service, delivery, response.writableEnded ? response.statusCode : undefined);
     const ms = performance.now() - startedMs;
     if (service) this.#metrics.requestSeconds.observe(labelsOf(service), ms / 1_000);
-    if (delivery.instance && response.writableEnded) this.answers.note(delivery.instance, response.statusCode, ms);
+    // A client that gave up has waited at least this long.
+    if (delivery.instance) this.answers.note(delivery.instance, response.statusCode, ms);
   }
 
   async #upgrade({ request, socket, head }: Upgrade): Promise<void> {

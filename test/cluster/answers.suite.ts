@@ -60,6 +60,14 @@ export const answersSuite = (cluster: () => TestCluster) =>
       expect(await push({ status })).toMatchObject({ code: 0, stderr: expect.stringContaining('answers not judged') });
     });
 
+    test('take back a version that never answers, and forget its choice of a path', async () => {
+      expect(await push({ delayMs: 3_600_000 }, '--health', 'default')).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('GET / got no answer within'),
+      });
+      expect(await push({})).toMatchObject({ code: 0, stderr: expect.stringContaining('keeps --health /well') });
+    });
+
     test('never replace a secret by a variable', async () => {
       await cluster().dayuMaster.configure({ application: 'hello', values: {}, secrets: { TOKEN: 'x' }, user: 'test' });
       expect(await run('app', 'env', 'hello', 'A=1', 'TOKEN=y')).toMatchObject({

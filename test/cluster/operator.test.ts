@@ -29,6 +29,12 @@ describe('what an operator relies on', () => {
   const instances = async () =>
     JSON.parse((await run('dayu', 'ps', '--json')).stdout) as { node: string; pid: number; restarts: number; state: string }[];
 
+  async function killLauncher(): Promise<void> {
+    const launcher = (await lockHolder(layoutOf(running.dir).lockFile))!;
+    process.kill(launcher.pid, 'SIGKILL');
+    await untilGone([launcher], GONE_MS_MAX);
+  }
+
   remediesSuite(() => running);
   answersSuite(() => running);
 
@@ -37,9 +43,7 @@ describe('what an operator relies on', () => {
     const { node } = (await instances())[0]!;
     const requests = new SteadyRequests(running.cluster.info.router!.http);
     const before = (await running.cluster.refresh()).processes;
-    const launcher = (await lockHolder(layoutOf(running.dir).lockFile))!;
-    process.kill(launcher.pid, 'SIGKILL');
-    await untilGone([launcher], GONE_MS_MAX);
+    await killLauncher();
     const dead = before.find((each) => each.node !== undefined && each.node !== node)!;
     process.kill(dead.pid, 'SIGKILL');
     expect(await run('status')).toMatchObject({ code: 1, stderr: expect.stringContaining('feitian up') });
@@ -51,9 +55,16 @@ describe('what an operator relies on', () => {
     const after = (await running.cluster.refresh()).processes;
     expect(after).toHaveLength(before.length);
     expect(before.filter(({ pid }) => !after.some((each) => each.pid === pid))).toEqual([dead]);
+  });
 
-    const { pid } = await running.cluster.kill('masters');
-    await running.cluster.awaitRestart('masters', undefined, pid!);
+  test('`up` takes over a process that hangs, and what `status` then advises mends it', async () => {
+    const { pid } = (await running.cluster.refresh()).processes.find(({ role }) => role === 'masters')!;
+    process.kill(pid, 'SIGSTOP');
+    await killLauncher();
+    expect(await run('up')).toMatchObject({ code: 0 });
+    await expect.poll(async () => (await run('status')).stdout, { interval: 1_000 }).toContain(`kill -KILL ${pid}`);
+    process.kill(pid, 'SIGKILL');
+    await running.cluster.awaitRestart('masters', undefined, pid);
     expect(await run('status')).toMatchObject({ code: 0, stderr: '' });
   });
 

@@ -58,5 +58,10 @@ test('no unit is made of settings with which the process would not start', async
     stderr: expect.stringContaining('FEITIAN_NODE'),
   });
   expect(await feitian(['up', '--dir', '/srv/a\nExecStartPre=/bin/false', '--systemd'])).toMatchObject({ code: 1, stdout: '' });
+  const early = await feitian(
+    ['run', 'router', '--data', root, '--identity', '/no/key', '--trust', '/no/trust', '--systemd', 'no-such-user'],
+    SETTINGS,
+  );
+  expect(early.stderr).toMatch(/no user no-such-user.*\/no\/key does not exist/s);
   expect(await feitian(['up', '--install'])).toMatchObject({ code: 2, stderr: expect.stringContaining('--install needs --systemd') });
 });

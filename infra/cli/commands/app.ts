@@ -31,7 +31,7 @@ export function register(program: Command): void {
     .option('--name <name>', 'name of the app (default: that of package.json, or else of the directory)')
     .option(
       '--health <path>',
-      'instances are healthy while it answers 200 to 299; "none" judges no answers; "default": / must not answer 5xx at a push (default: as in the last push)',
+      'instances are healthy while it answers 200 to 299; "none" judges no answers; "default": / must not answer 5xx at a push (default: as the version that runs)',
     )
     .option('--user <name>', 'user name to record', userName())
     .answer(

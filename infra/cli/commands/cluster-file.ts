@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
+import { hasCode } from '../../../services/base/errors.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { NODES_PATH } from '../../../services/fuxi/contract.ts';
@@ -44,6 +45,9 @@ async function write({ dir, key }: VerbOptions & { key?: string }): Promise<{ fi
     creator: 'feitian',
     identity,
     log: silentLogger,
+  }).catch((cause) => {
+    if (identity || !hasCode(cause, 'Unauthenticated')) throw cause;
+    throw new UsageError(`there is no key at ${known.admin.keyFile}; name the administrator's with --key`);
   });
   const [processes, nodes] = await Promise.all([registeredProcesses(nuwa), childrenOf(nuwa, NODES_PATH)]).finally(leave);
   const info: ClusterInfo = {

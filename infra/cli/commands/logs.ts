@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { stripVTControlCharacters } from 'node:util';
 import type { Command } from 'commander';
 import { pause } from '../../../services/base/pause.ts';
 import { parseMs } from '../../../services/base/units.ts';
@@ -7,6 +8,7 @@ import { parseMoment } from '../../backup/archive/moment-text.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { type LogLine, LogsReader } from '../../cluster/read-logs.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
+import { isRoleName, roleOf } from '../../roles.ts';
 import { say, UsageError } from '../ui/action.ts';
 import { untilInterrupted } from '../ui/interrupt.ts';
 import { shownName } from '../ui/shown.ts';
@@ -33,16 +35,19 @@ export function register(program: Command): void {
     .answer((names: string[], options: Options) => untilInterrupted((signal) => printLogs(names, options, signal)));
 }
 
-async function printLogs(names: readonly string[], { dir, json, job, since, follow }: Options, signal: AbortSignal): Promise<void> {
+async function printLogs(given: readonly string[], { dir, json, job, since, follow }: Options, signal: AbortSignal): Promise<void> {
   const { logs } = layoutOf(dir);
   if (isWrittenByHand(dir))
     throw new Error("the logs of this cluster are on its machines; under systemd, on each one: journalctl -u 'feitian-*' --since -10m");
   if (!existsSync(logs)) throw new Error(`there is no cluster in ${dir}`);
   const sinceMs = since === undefined && job !== undefined ? 0 : momentOf(since ?? '10m');
   const isNamed = (process: string, name: string): boolean => `-${process}-`.includes(`-${name}-`);
+  const names = existsSync(layoutOf(dir).logOf('masters')) ? given.flatMap(withSharedLog) : given;
   const reader = new LogsReader(logs, (process) => names.length === 0 || names.some((name) => isNamed(process, name)));
   const all = await reader.processes();
-  const unknown = names.find((name) => !all.some((process) => isNamed(process, name)));
+  const unknown = given.find(
+    (name) => !withSharedLog(name).some((each) => names.includes(each) && all.some((process) => isNamed(process, each))),
+  );
   if (unknown !== undefined) throw new UsageError(`there is no log of ${unknown}; there are ${all.join(', ')}`);
   // The id must not be a part of a longer one. The workflows of a job's tasks add a slash.
   const ofJob = job === undefined ? undefined : new RegExp(`(?<![\\w.-])${job.replaceAll(/[^\w]/g, '\\$&')}(?![\\w-]|\\.\\w)`);
@@ -59,6 +64,10 @@ async function printLogs(names: readonly string[], { dir, json, job, since, foll
   if (count === 0 && !follow)
     say(`no line${job === undefined ? '' : ` names ${job}`}${sinceMs > 0 ? ` since ${formatTime(sinceMs)}` : ''}`);
 }
+
+/** With `--together`, a role writes to the log of its process. */
+const withSharedLog = (name: string): string[] =>
+  isRoleName(name) && name !== 'nuwa' && name !== 'zhongkui' ? [name, roleOf(name).needs.node ? 'node' : 'masters'] : [name];
 
 function momentOf(text: string): number {
   const ago = parseMs(text);
@@ -77,6 +86,6 @@ function describe({ process, atMs, text }: LogLine): string {
     );
     return [head, LEVELS[level], msg, ...shown].join(' ');
   } catch {
-    return `${head} ${text}`; // not a line of Feitian's own
+    return `${head} ${stripVTControlCharacters(text)}`; // not a line of Feitian's own
   }
 }

@@ -8,7 +8,7 @@ import { ALL_SETTINGS } from '../../settings.ts';
 import { roleUnit, type Unit } from '../../systemd/units.ts';
 import { action, UsageError } from '../ui/action.ts';
 import { runRoles } from '../ui/run-roles.ts';
-import { printOrInstall, type SystemdFlags, unitFacts, withSystemdOptions } from '../ui/systemd.ts';
+import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemdOptions } from '../ui/systemd.ts';
 
 /** After this time a role is considered stuck. Exit before a supervisor would kill the process. */
 const STOP_MS_MAX = 10_000;
@@ -47,6 +47,8 @@ function unitFor(roles: readonly RoleName[], configs: readonly RoleConfig[], fla
     directories,
     ALL_SETTINGS.map(({ variable }) => variable),
   );
+  const { security } = configs[0]!;
+  warnOfOwners(facts.user, directories, security ? [security.identityFile, security.trustFile] : []);
   const given = ALL_SETTINGS.flatMap(({ flag, variable }) => {
     const value = flags[new Option(flag).attributeName()];
     return value === undefined ? [] : [[variable, value === true ? 'on' : String(value)]];

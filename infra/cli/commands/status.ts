@@ -72,7 +72,7 @@ async function askCluster(dir: string, now: typeof ELSEWHERE): Promise<{ registe
     for (const each of silent) each.state = 'silent';
     const ofProcesses = now === ELSEWHERE ? await describeMissingProcesses(member, registered) : silent.map(describeSilent);
     const hasMaster = registered.some(({ roles }) => roles.includes('dayu-master'));
-    const ofServices = hasMaster ? await describeMissingServices(member).catch(unknown('the services')) : [];
+    const ofServices = hasMaster ? await describeMissingServices(member, dir).catch(unknown('the services')) : [];
     return { ...(now === ELSEWHERE ? { registered } : {}), missing: [...ofProcesses, ...ofServices] };
   };
   return await inCluster(dir, ask).catch((error) => ({ missing: unknown('the processes')(error) }));

@@ -89,7 +89,7 @@ function page({ nodes, jobs, services, silent }: Load): string {
       ? none
       : renderTable(columns, rows.slice(0, ROWS_MAX)) + (rows.length > ROWS_MAX ? `\nand ${rows.length - ROWS_MAX} more` : '');
   return [
-    `${formatTime(Date.now())}. Nodes and jobs: what is reserved. Services: what is measured`,
+    `${formatTime(Date.now())}. Nodes and jobs: what is reserved. Services: what is measured. Jobs also get what services leave idle`,
     nodeTable(nodes) + (silent.length > 0 ? `\nno answer from ${silent.join(', ')}` : ''),
     table(
       'no job has or wants containers',

@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { messageOf } from '../../../services/base/errors.ts';
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { readRestored } from '../../backup/restored-file.ts';
 import { TAKE_OVER_STEP } from '../../cluster/events.ts';
 import { PARTS, type PartName } from '../../cluster/judge-parts.ts';
@@ -13,7 +13,7 @@ import { colors as pc } from '../ui/colors.ts';
 import { findCluster } from '../ui/find-cluster.ts';
 import { describeMissingServices } from '../ui/missing-services.ts';
 import { shownAddresses } from '../ui/shown-addresses.ts';
-import { printOrInstall, type SystemdFlags, unitFacts, withSystemdOptions } from '../ui/systemd.ts';
+import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemdOptions } from '../ui/systemd.ts';
 import { formatMs } from '../ui/units.ts';
 import { DIRECTORY_DEFAULT, makingVerb, type Verb, type VerbOptions } from '../ui/verb.ts';
 
@@ -41,6 +41,9 @@ interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, numbe
   together?: true;
   accept: PartName[];
 }
+
+const NOT_TAKEN_OVER =
+  'the cluster goes on as it was, without a launcher. If `up` fails again, `down` and `up` start it anew, with a gap for its users';
 
 const NUWA_SERVERS = { 1: 1, 3: 3, 5: 5 } as const;
 
@@ -128,6 +131,7 @@ function unitFor(command: Command, flags: Flags): Unit {
     [dir, ...(Array.isArray(flags.disks) ? flags.disks : [])],
     ['FEITIAN_DATABASE_URL', 'FEITIAN_TEMPORAL_UI'],
   );
+  warnOfOwners(facts.user, [dir], []);
   return localClusterUnit(flags.name ?? 'local', dir, [...options, '--dir', dir], facts);
 }
 
@@ -199,6 +203,7 @@ async function up(flags: Flags): Promise<void> {
     if (info.router && (await readRestored(cluster.dir))) await tellMissingServices(cluster.dir);
     process.exit(0);
   } catch (error) {
+    if (isTakingOver && hasCode(error, 'StartFailed')) console.error(`feitian: ${NOT_TAKEN_OVER}`);
     if (!interrupted.signal.aborted) throw error;
     console.error(isTakingOver ? 'stopped; the cluster goes on without a launcher' : 'stopped; nothing is left running');
     process.exit(130); // the exit code of a shell after Ctrl-C
@@ -207,7 +212,7 @@ async function up(flags: Flags): Promise<void> {
 
 /** A restored cluster starts no service by itself, because the original may still run it. */
 async function tellMissingServices(dir: string): Promise<void> {
-  const lines = await inCluster(dir, describeMissingServices).catch((error) => [
+  const lines = await inCluster(dir, (member) => describeMissingServices(member, dir)).catch((error) => [
     `services may not run; see feitian status: ${messageOf(error)}`,
   ]);
   for (const line of lines) console.error(`feitian: ${line}`);

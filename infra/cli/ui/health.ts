@@ -45,6 +45,8 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
     (await allStatuses(member, dir)).flatMap(({ name, problems }) =>
       problems.map(({ problem, advice }) => ({ problem: `the database ${name}: ${problem}`, advice })),
     );
+  const ofMissing = async (member: Membership): Promise<HealthProblem[]> =>
+    member.cluster.router ? await findMissingServices(member, dir) : [];
   const ofServices = async (member: Membership): Promise<HealthProblem[]> => {
     const checks = {
       Pangu: ofFiles,
@@ -141,10 +143,6 @@ async function ofReplicas(member: Membership): Promise<HealthProblem[]> {
     ...(lost.length > 0 ? [see(`${quantity(lost.length, 'chunk')} became unreadable within the last day`, 'fs fsck')] : []),
     ...(chunks > 0 ? [see(`replicas are missing of ${quantity(chunks, 'chunk')}, which Pangu is copying`, 'fs ledger --since 1h')] : []),
   ];
-}
-
-async function ofMissing(member: Membership): Promise<HealthProblem[]> {
-  return member.cluster.router ? await findMissingServices(member) : [];
 }
 
 async function ofNodes(member: Membership): Promise<HealthProblem[]> {

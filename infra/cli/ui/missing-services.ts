@@ -1,13 +1,16 @@
 /** Services that should run on a node whose agent knows nothing of them: after a restore, or after the node has lost its disk. */
+
+import { resolve } from 'node:path';
 import type { Application } from '../../../services/dayu/contract.ts';
 import type { Membership } from './cluster.ts';
 import { AGENT_TIMEOUT_MS, askAgents, dayuMasterOf } from './dayu.ts';
+import { shellWords } from './shell-words.ts';
 
 /** @returns one line for each service, with the command that starts it */
-export const describeMissingServices = async (member: Membership): Promise<string[]> =>
-  (await findMissingServices(member)).map(({ problem, advice }) => `${problem}; ${advice}`);
+export const describeMissingServices = async (member: Membership, dir: string): Promise<string[]> =>
+  (await findMissingServices(member, dir)).map(({ problem, advice }) => `${problem}; ${advice}`);
 
-export async function findMissingServices(member: Membership): Promise<{ problem: string; advice: string }[]> {
+export async function findMissingServices(member: Membership, dir: string): Promise<{ problem: string; advice: string }[]> {
   const limit = { timeoutMs: AGENT_TIMEOUT_MS };
   const { applications } = await dayuMasterOf(member).applications({}, limit);
   const wanted = (applications as Application[]).filter(({ stopped, rollout }) => !stopped && rollout?.state !== 'running');
@@ -18,13 +21,14 @@ export async function findMissingServices(member: Membership): Promise<{ problem
     const nodes = placements.map(({ node }) => node);
     const missing = found.filter(({ node, known }) => nodes.includes(node) && known && !known.includes(application));
     if (missing.length === 0) return [];
-    return { problem: `${application} does not run on ${missing.map(({ node }) => node).join(', ')}`, advice: adviceFor(each) };
+    return { problem: `${application} does not run on ${missing.map(({ node }) => node).join(', ')}`, advice: adviceFor(each, dir) };
   });
 }
 
-function adviceFor({ application, placements, releases }: Application): string {
+/** With `--dir`, because the original of a restored cluster may be the one that a command finds. */
+function adviceFor({ application, placements, releases }: Application, dir: string): string {
   if (Object.values(releases[0]!.descriptor.roles).some(({ builtIn }) => builtIn))
     return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
   const isMixed = placements.some(({ version }) => version !== placements[0]!.version);
-  return `to start it: feitian dayu ${isMixed ? `deploy ${application} VERSION` : `start ${application}`} --wait`;
+  return `to start it: feitian dayu ${isMixed ? `deploy ${application} VERSION` : `start ${application}`} --wait --dir ${shellWords([resolve(dir)])}`;
 }

@@ -1,4 +1,6 @@
 /** `--systemd` and `--install`, of `feitian run` and `feitian up`. */
+import { spawnSync } from 'node:child_process';
+import { statSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -6,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { replaceFile } from '../../../services/base/replace-file.ts';
 import type { Unit, UnitFacts } from '../../systemd/units.ts';
-import { print, printJson } from './action.ts';
+import { print, printJson, say } from './action.ts';
 import { needs } from './needs.ts';
 
 export interface SystemdFlags {
@@ -57,4 +59,15 @@ export async function printOrInstall({ name, files }: Unit, { install, json }: S
   }
   if (json) return printJson({ name, paths });
   print(`wrote ${paths.join(' and ')}. To start it now and after each boot:\n  systemctl daemon-reload && systemctl enable --now ${name}`);
+}
+
+/** Only warns, because a unit can be made before its user and its files are there. A directory that is missing is made at the start. */
+export function warnOfOwners(user: string, directories: readonly string[], files: readonly string[]): void {
+  const { status, stdout } = spawnSync('id', ['-u', '--', user], { encoding: 'utf8' });
+  if (status !== 0) say(`feitian: the unit will not start yet: this machine has no user ${user}`);
+  for (const path of [...directories, ...files]) {
+    const found = statSync(path, { throwIfNoEntry: false });
+    if (!found && files.includes(path)) say(`feitian: the unit will not start yet: ${path} does not exist`);
+    if (found && status === 0 && found.uid !== Number(stdout)) say(`feitian: the unit may not start: ${path} does not belong to ${user}`);
+  }
 }

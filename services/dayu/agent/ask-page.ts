@@ -7,7 +7,8 @@ import type { RoleInstance } from './instance.ts';
 
 const TRIES = 3;
 const PAUSE_MS = 500;
-const ANSWER_MS = 5_000;
+/** A first request may compile code or fill a cache. */
+const ANSWER_MS = 15_000;
 /** A server that says so may still be starting. */
 const UNAVAILABLE = 503;
 /** The answer of servers that know no GET. */
@@ -32,19 +33,24 @@ export async function askPages(instances: readonly RoleInstance[], asking: Askin
 }
 
 /**
- * A path that somebody chose must answer with 200 to 299. Otherwise `/` is asked, and only an error of the server counts: the service may have no such page.
+ * A path that somebody chose must answer with 200 to 299. Otherwise `/` is asked, and only an error of the server or silence counts: the service may have no such page.
  * @returns the problem
  */
 async function askPage({ application, ports }: Instance, { path, withinMs, signal }: Asking): Promise<string | undefined> {
   const untilMs = performance.now() + withinMs;
   // Frameworks refuse host names that they don't know, before the app's own code runs.
   const request = { port: ports.http!, path: path ?? '/', headers: { host: `${application}.localhost` } };
+  const isGood = (status: number): boolean =>
+    path === undefined ? status < 500 || status === NOT_IMPLEMENTED : status >= 200 && status <= 299;
   for (let tries = 1; ; tries++) {
-    const status = await statusOf({ ...request, signal: AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]) }).catch(() => 0);
+    // Node drops a timeout that only `AbortSignal.any` refers to. This one is used again below.
+    const late = AbortSignal.timeout(ANSWER_MS);
+    const status = await statusOf({ ...request, signal: AbortSignal.any([signal, late]) }).catch(() => undefined);
     signal.throwIfAborted();
-    if (path === undefined ? status < 500 || status === NOT_IMPLEMENTED : status >= 200 && status <= 299) return undefined;
+    if (status === undefined && late.aborted) return `GET ${request.path} got no answer within ${ANSWER_MS / 1_000} s`;
+    if (status !== undefined && isGood(status)) return undefined;
     if (status === UNAVAILABLE ? performance.now() > untilMs : tries >= TRIES)
-      return `GET ${request.path} ${status === 0 ? 'got no answer' : `answered ${status}`}`;
+      return `GET ${request.path} ${status === undefined ? 'got no answer' : `answered ${status}`}`;
     await pause(PAUSE_MS, signal);
   }
 }

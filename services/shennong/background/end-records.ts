@@ -6,6 +6,8 @@ import { rulesSchema, withoutAlert } from '../core/ended-alerts.ts';
 import type { AnomalyStore } from '../store.ts';
 
 const LOOK_MS = 10_000;
+/** A Shennong that stops waits for this. */
+const ANSWER_MS = 3_000;
 /** A Prometheus that has just started has no data for some seconds. */
 const GONE_MS = 30_000;
 
@@ -28,7 +30,7 @@ export function endRecords({ prometheus, store, clock, log, signal }: EndOptions
     const firing = await store.firing();
     if (firing.length === 0) return;
     const url = `${prometheus.replace(/\/+$/, '')}/api/v1/rules?type=alert`;
-    const response = await fetch(url, { signal: AbortSignal.any([signal, AbortSignal.timeout(LOOK_MS)]) });
+    const response = await fetch(url, { signal: AbortSignal.timeout(ANSWER_MS) });
     if (!response.ok) throw new Error(`Prometheus answered ${response.status}`);
     const gone = withoutAlert(firing, rulesSchema.parse(await response.json()));
     const nowMs = clock.nowMs();

@@ -5,8 +5,9 @@ import { signedPush } from '../../../../activities/ace/push-signature.ts';
 import { type BuiltPackage, PUSH_WORKFLOW_TYPE, type Push, pushId, pushSchema } from '../../../../services/ace/contract.ts';
 import { appDescriptor, healthOf } from '../../../../services/ace/core/app-descriptor.ts';
 import { appNameOf } from '../../../../services/ace/core/app-name.ts';
+import { currentVersion } from '../../../../services/ace/core/current-version.ts';
 import { type AppPlan, detectApp } from '../../../../services/ace/core/detect-app.ts';
-import { type Application, applicationName, healthPath } from '../../../../services/dayu/contract.ts';
+import { type Application, applicationName, type Descriptor, healthPath } from '../../../../services/dayu/contract.ts';
 import { DESCRIPTOR_NAME } from '../../../../services/dayu/package/read-descriptor.ts';
 import { FEITIAN_QUEUE, SENT_PROGRAMS_DIRECTORY } from '../../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../../cluster/cluster-file.ts';
@@ -27,7 +28,7 @@ import { appRollout } from './roll-out.ts';
 export interface PushOptions {
   directory: string;
   name?: string;
-  /** A path, `none` or `default`. @default as in the last push */
+  /** A path, `none` or `default`. @default as the version that runs */
   health?: string | undefined;
   user: string;
   /** Of the cluster. */
@@ -70,7 +71,9 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
     // Before the build, which takes longer.
     if (before && plan.release !== undefined)
       await instanceForRelease(before, plan.release, async () => (await instancesOf(member, app)).instances);
-    const descriptor = appDescriptor(app, version, plan, health ?? healthOf(before?.releases[0]?.descriptor));
+    const kept = healthOf(before && descriptorOf(before));
+    if (health === undefined && kept !== 'default') say(`keeps --health ${kept}`);
+    const descriptor = appDescriptor(app, version, plan, health ?? kept);
     const { archive, digest } = await packSources(directory, sources, plan, descriptor);
     const path = `pangu://${cluster.name}${SENT_PROGRAMS_DIRECTORY}/${digest}.tgz`;
     // Nobody uses an app yet that doesn't run, so no part of it has to be tried first.
@@ -122,6 +125,12 @@ function planOf(directory: string, sources: Sources): AppPlan {
   const detected = detectApp(sources);
   if (!detected.ok) throw new UsageError(`${directory}: ${detected.problem}`);
   return detected.plan;
+}
+
+/** Of the version that runs, or that ran last. One that was taken back does not count. */
+function descriptorOf(app: Application): Descriptor | undefined {
+  if (app.placements.length === 0 && app.rollout?.state === 'rolledBack') return undefined;
+  return app.releases.find(({ version }) => version === currentVersion(app))?.descriptor;
 }
 
 /** v1, v2 and so on. */

@@ -19,9 +19,9 @@ const ADVICE: readonly [RegExp, (app: string) => string][] = [
   ],
   [/StartFailed: /, (app) => `If it needs a variable, set it with: feitian app env ${app} NAME=VALUE. Or correct it and push again`],
   [
-    /Unhealthy: web\b.*(GET \S+ answered|it answers worse)/,
+    /Unhealthy: web\b.*(GET \S+ (answered|got no answer)|it answers worse)/,
     (app) =>
-      `If it needs a variable or a database, use feitian app env ${app} NAME=VALUE or feitian app bind. If these answers are expected, push with --health none, or name another page with --health /PATH`,
+      `If it needs a variable or a database, use feitian app env ${app} NAME=VALUE or feitian app bind. If these answers are expected, push with --health /ANOTHER-PAGE, --health default or --health none`,
   ],
   [/Unhealthy: web\b/, () => 'An app must accept connections at the port in the variable PORT. Correct it and push again'],
 ];
