@@ -119,7 +119,10 @@ export class Router {
       mayRepeat: (failure) => mayRepeat(request, failure, body),
       send: (instance, waiting) => attempt(this.#pools.to(instance), { method: request.method!, path, headers, body, response, waiting }),
     };
+    const open = { delivery, startedMs };
+    this.answers.open.add(open);
     const problem = hasSeveralHosts(request) ? BAD_REQUEST : await this.#deliver(service, delivery);
+    this.answers.open.delete(open);
     if (problem && !response.destroyed) answerProblem(response, problem);
     body?.release();
     this.#count(service, delivery, response.writableEnded ? response.statusCode : undefined);

@@ -44,12 +44,18 @@ export const answersSuite = (cluster: () => TestCluster) =>
         const forced = await run('dayu', 'deploy', 'hello', 'v3', '--health', 'none', '--bake', '0', '--wait');
         expect([forced.code, await runs()]).toEqual([0, 'v3']);
         expect(await run('app', 'rollback', 'hello')).toMatchObject({ code: 0 });
-        expect((await push({ delayMs: 500 })).stderr).toMatch(/answers worse: 0 of \d+ requests got 5xx, median 5\d\d ms/);
+        expect((await push({ delayMs: '500' })).stderr).toMatch(/answers worse: 0 of \d+ requests got 5xx, median \d{3} ms/);
         expect(await runs()).toBe('v1');
       } finally {
         isOver = true;
         await clients;
       }
+    });
+
+    test('take back a version that leaves the requests of patient clients open', async () => {
+      const asking = setInterval(() => void get('/cart').catch(() => {}), 50);
+      const pushed = await push({ delayMs: "url === '/cart' ? 8_000 : 0" }).finally(() => clearInterval(asking));
+      expect(pushed).toMatchObject({ code: 1, stderr: expect.stringContaining('answers worse: 0 of') });
     });
 
     test('ask the path that a push has named, also in the next push', async () => {
@@ -61,7 +67,7 @@ export const answersSuite = (cluster: () => TestCluster) =>
     });
 
     test('take back a version that never answers, and forget its choice of a path', async () => {
-      expect(await push({ delayMs: 3_600_000 }, '--health', 'default')).toMatchObject({
+      expect(await push({ delayMs: '3_600_000' }, '--health', 'default')).toMatchObject({
         code: 1,
         stderr: expect.stringContaining('GET / got no answer within'),
       });

@@ -126,8 +126,14 @@ export const databasesPageSuite = (cluster: () => TestCluster) =>
       const { state, record } = await status('shop');
       expect([state, record.nodes.length, record.nodes.includes(lost)]).toEqual(['ready', 3, false]);
       await cluster().cluster.releaseNode(lost);
+      // The app may have lost an instance with that node, whose replacement is a rollout too.
+      await until(
+        'the end of its rollout',
+        async () => (await cluster().dayuMaster.application({ application: 'my-app' })).rollout?.state !== 'running',
+        240_000,
+      );
       await typed('npx feitian app remove my-app');
-    });
+    }, 900_000);
 
     test('restores what several primaries have written, from one base backup', async () => {
       const { instances } = await status('shop');

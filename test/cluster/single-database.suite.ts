@@ -172,8 +172,9 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       // More log than the limit of the disk.
       for (let i = 0; i < 36; i++)
         await query(admin, `insert into imported values (2); select pg_switch_wal(); ${i % 3 === 0 ? 'checkpoint' : ''}`);
+      // The archive may be behind. Only a checkpoint after it has caught up frees that log.
       await expect
-        .poll(async () => (await status('solo')).problems)
+        .poll(async () => (await query(admin, 'checkpoint').then(() => status('solo'))).problems, { timeout: 180_000, interval: 1_000 })
         .toMatchObject([{ problem: 'the replication slot unread has lost its log' }]);
       await query(url, 'insert into imported values (3)');
       await query(admin, `select pg_drop_replication_slot('unread')`);

@@ -1,8 +1,8 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Writes the app `hello`, which needs no packages. `status`: an expression over `url`. `delayMs`: before each answer. */
-export async function writeSmallApp(directory: string, { status = '200', delayMs = 0 } = {}): Promise<string> {
+/** Writes the app `hello`, which needs no packages. `status`, and `delayMs` before each answer, are expressions over `url`. */
+export async function writeSmallApp(directory: string, { status = '200', delayMs = '0' } = {}): Promise<string> {
   const server = `const { FEITIAN_VERSION: version, PORT } = process.env;
 console.log('starts as', version);
 require('http').createServer(({ url }, response) => {

@@ -27,6 +27,11 @@ zookeeper.make_acl = lambda scheme, credential, **rights: make_acl('auth', '', *
 if __name__ == '__main__':
     main()
 `;
+/**
+ * A standby asks the primary to give its connection up after this time without an acknowledgement. Otherwise a checkpoint that drops the slot of a dead standby
+ * waits a quarter of an hour for the last message to it. As a setting of the server, it would also end clients that read slowly.
+ */
+const REPLICATION_OPTIONS = '-c tcp_user_timeout=20000';
 const FILE = 'patroni.yml';
 const PATRONI = 'feitian_patroni';
 
@@ -38,7 +43,11 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
   await writeOwn(home, 'launch.py', LAUNCHER);
   let file = JSON.stringify(patroniFile(database, place));
   await writeOwn(home, FILE, file);
-  const child = startChild(surroundings, [python, '-sB', home.at('launch.py'), home.at(FILE)], { PYTHONPATH: packages, PYTHONUTF8: '1' });
+  const child = startChild(surroundings, [python, '-sB', home.at('launch.py'), home.at(FILE)], {
+    PYTHONPATH: packages,
+    PYTHONUTF8: '1',
+    PGOPTIONS: REPLICATION_OPTIONS,
+  });
   const call = caller(place);
   const over = new AbortController();
   let successor: string | undefined;

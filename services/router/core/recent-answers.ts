@@ -15,6 +15,8 @@ interface Recent {
 }
 
 export class RecentAnswers {
+  /** Requests that have not ended. They count with the time that they have taken so far, or an instance that never answers would look unused. */
+  readonly open = new Set<{ delivery: { instance?: Instance }; startedMs: number }>();
   readonly #all = new Map<Instance, Recent>();
 
   /** Call this after instances came or left. */
@@ -34,12 +36,18 @@ export class RecentAnswers {
   }
 
   of(application: string, nowMs: number) {
-    return [...this.#all]
-      .filter(([instance, { count }]) => instance.application === application && count > 0)
-      .map(([{ role, host, port, pid }, { cameAtMs, leftAtMs = nowMs, ms }]) => {
-        const good = ms.filter((each) => each >= 0).sort((a, b) => a - b);
-        const counts = { requests: ms.length, errors: ms.length - good.length, medianMs: good[good.length >> 1] ?? 0 };
-        return { role, host, port, pid, cameAgoMs: nowMs - cameAtMs, leftAgoMs: nowMs - leftAtMs, ...counts };
-      });
+    const waited = new Map<Instance | undefined, number[]>();
+    for (const { delivery, startedMs } of this.open) {
+      if (!waited.has(delivery.instance)) waited.set(delivery.instance, []);
+      waited.get(delivery.instance)!.push(nowMs - startedMs);
+    }
+    return [...this.#all].flatMap(([instance, { cameAtMs, leftAtMs = nowMs, ms: ended }]) => {
+      const ms = instance.application === application ? [...ended, ...(waited.get(instance) ?? [])] : [];
+      if (ms.length === 0) return [];
+      const { role, host, port, pid } = instance;
+      const good = ms.filter((each) => each >= 0).sort((a, b) => a - b);
+      const counts = { requests: ms.length, errors: ms.length - good.length, medianMs: good[good.length >> 1] ?? 0 };
+      return { role, host, port, pid, cameAgoMs: nowMs - cameAtMs, leftAgoMs: nowMs - leftAtMs, ...counts };
+    });
   }
 }
