@@ -15,7 +15,7 @@ export interface LogLine {
 const TIME = /^.{0,60}?(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d(?:\.\d+)?) ?(Z|UTC|GMT|[+-]\d\d:?\d\d)?/;
 
 /** Without a zone that is known here, it is local time. */
-export function timeIn(line: string): number | undefined {
+function timeIn(line: string): number | undefined {
   const [, day, clock, zone = ''] = TIME.exec(line) ?? [];
   const ms = Date.parse(`${day}T${clock}${zone.replace(/UTC|GMT/, 'Z')}`);
   return Number.isNaN(ms) ? undefined : ms;

@@ -4,7 +4,7 @@
  */
 import type { InstanceAnswers } from '../answers-contract.ts';
 
-export const REQUESTS_MIN = 20;
+const REQUESTS_MIN = 20;
 const ERRORS = { countMin: 5, moreShare: 0.05, standardErrors: 3 };
 /** A new process is slower at first, while it compiles code and fills caches. */
 const SLOWER = { times: 3, plusMs: 250 };
