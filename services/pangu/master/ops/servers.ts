@@ -59,18 +59,20 @@ export async function space(context: MasterContext) {
   return { servers: (await servers(context)).servers };
 }
 
-/** Masters learn about this through Nuwa. One that does not know it yet may still choose the server, which then refuses. */
-export async function setDraining({ chunkServers, chunkServerAt }: MasterContext, { node, draining }: { node: string; draining: boolean }) {
+function liveChunkServer({ chunkServers, chunkServerAt }: MasterContext, node: string) {
   const server = chunkServers.get(node);
   if (!server) throw new PanguError('EIO', `the chunk server of ${node} is down`);
-  await chunkServerAt(server.address).setDraining({ node, draining });
+  return chunkServerAt(server.address);
+}
+
+/** Masters learn about this through Nuwa. One that does not know it yet may still choose the server, which then refuses. */
+export async function setDraining(context: MasterContext, { node, draining }: { node: string; draining: boolean }) {
+  await liveChunkServer(context, node).setDraining({ node, draining });
   return {};
 }
 
-export async function retireDisk({ chunkServers, chunkServerAt }: MasterContext, request: { node: string; path: string }) {
-  const server = chunkServers.get(request.node);
-  if (!server) throw new PanguError('EIO', `the chunk server of ${request.node} is down`);
-  return await chunkServerAt(server.address)
+export async function retireDisk(context: MasterContext, request: { node: string; path: string }) {
+  return await liveChunkServer(context, request.node)
     .retireDisk(request)
     .catch((cause) => {
       throw new PanguError('EIO', `${request.node}: ${messageOf(cause)}`, { cause });
