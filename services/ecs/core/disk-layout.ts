@@ -1,0 +1,143 @@
+/**
+ * What a disk can be used for follows from its bytes. A virtual machine needs BIOS boot code. A container needs an ext4 file system.
+ *
+ * A container grows its file system and leaves the partition table as it is. So a file system may be larger than its partition, and
+ * the backup of a GPT may be gone.
+ *
+ * A core does not wait, so it yields the ranges that it wants to read. `findLayout` (../images.ts) reads them.
+ */
+import { EcsError } from '../contract.ts';
+
+export interface DiskLayout {
+  isBootable: boolean;
+  /** The root file system, with the size that its superblock states. */
+  root?: Range;
+}
+
+interface Range {
+  offset: number;
+  bytes: number;
+}
+
+type Reading<Result> = Generator<Range, Result, Uint8Array>;
+
+export const SECTOR_BYTES = 512;
+/** The first sector has boot code up to here, then the id of the disk, the partition table and a signature. */
+export const BOOT_CODE_BYTES = 440;
+export const MBR = { tableAt: 446, signatureAt: 510, signature: 0xaa55 };
+const [EXTENDED_TYPES, GPT_TYPE] = [[0x05, 0x0f, 0x85], 0xee];
+/** Linux uses no more partitions of a disk. */
+const PARTITIONS_MAX = 256;
+const SUPERBLOCK = { offset: 1024, bytes: 1024 };
+/** The beginning of a disk up to the end of a superblock. */
+export const HEAD_BYTES = SUPERBLOCK.offset + SUPERBLOCK.bytes;
+
+/** Whether the first `HEAD_BYTES` of a file are those of a disk. */
+export const beginsLikeDisk = (head: Uint8Array): boolean =>
+  head.length >= HEAD_BYTES && (mbrEntries(viewOf(head)).length > 0 || ext4Bytes(viewOf(head.subarray(SUPERBLOCK.offset))) !== undefined);
+
+/** Errors: BadImage. */
+export function* inspectDisk(size: number): Reading<DiskLayout> {
+  if (size < HEAD_BYTES) throw new EcsError('BadImage', `it is no disk: it has only ${size} bytes`);
+  const first = yield* read({ offset: 0, bytes: SECTOR_BYTES }, size);
+  // The table counts first: mke2fs erases an old table, but partitioning leaves an old superblock.
+  const entries = mbrEntries(first);
+  if (entries.length === 0) {
+    const root = yield* ext4At(0, size);
+    if (!root) throw new EcsError('BadImage', 'it is no disk: it has neither a partition table nor an ext4 file system');
+    return { isBootable: false, root: whole(root, size, 'its file system') };
+  }
+  const partitions = entries.some(({ type }) => type === GPT_TYPE) ? yield* gptPartitions(size) : yield* mbrPartitions(entries, size);
+  for (const partition of partitions) whole(partition, size, 'a partition');
+  const isBootable = !isZero(first, 0, BOOT_CODE_BYTES);
+  for (const { offset } of partitions.sort((a, b) => b.bytes - a.bytes)) {
+    const root = yield* ext4At(offset, size);
+    if (root) return { isBootable, root: whole(root, size, 'its file system') };
+  }
+  if (isBootable) return { isBootable };
+  throw new EcsError(
+    'BadImage',
+    'it has no BIOS boot code for a virtual machine and no ext4 partition for a container; use an image that boots without UEFI',
+  );
+}
+
+type MbrEntry = Range & { type: number };
+
+/** The used entries, or none if the sector has no partition table. */
+function mbrEntries(sector: DataView): MbrEntry[] {
+  const places = [0, 1, 2, 3].map((index) => MBR.tableAt + 16 * index);
+  const hasTable = sector.getUint16(MBR.signatureAt, true) === MBR.signature && places.every((at) => (sector.getUint8(at) & 0x7f) === 0);
+  return (hasTable ? places : [])
+    .map((at) => ({
+      type: sector.getUint8(at + 4),
+      offset: sector.getUint32(at + 8, true) * SECTOR_BYTES,
+      bytes: sector.getUint32(at + 12, true) * SECTOR_BYTES,
+    }))
+    .filter(({ type, bytes }) => type !== 0 && bytes > 0);
+}
+
+const isExtended = ({ type }: MbrEntry): boolean => EXTENDED_TYPES.includes(type);
+
+/** An extended partition is a chain of tables. Each names one logical partition and the next table. */
+function* mbrPartitions(entries: MbrEntry[], size: number): Reading<Range[]> {
+  const partitions: Range[] = entries.filter((entry) => !isExtended(entry));
+  const extended = entries.find(isExtended);
+  if (!extended) return partitions;
+  let tableAt = whole(extended, size, 'a partition').offset;
+  for (let count = 0; count < PARTITIONS_MAX; count++) {
+    const table = mbrEntries(yield* read({ offset: tableAt, bytes: SECTOR_BYTES }, size));
+    const [logical, next] = [table.find((entry) => !isExtended(entry)), table.find(isExtended)];
+    if (logical) partitions.push({ offset: tableAt + logical.offset, bytes: logical.bytes });
+    if (!next) break;
+    tableAt = extended.offset + next.offset;
+  }
+  return partitions;
+}
+
+function* gptPartitions(size: number): Reading<Range[]> {
+  const header = yield* read({ offset: SECTOR_BYTES, bytes: SECTOR_BYTES }, size);
+  const [count, entryBytes] = [Math.min(header.getUint32(80, true), PARTITIONS_MAX), header.getUint32(84, true)];
+  const isGpt = String.fromCharCode(...new Uint8Array(header.buffer, header.byteOffset, 8)) === 'EFI PART';
+  if (!isGpt || entryBytes < 128 || entryBytes > 4096)
+    throw new EcsError('BadImage', 'its GPT partition table is damaged, or its sectors do not have 512 bytes');
+  const table = yield* read({ offset: uint64(header, 72) * SECTOR_BYTES, bytes: count * entryBytes }, size);
+  return Array.from({ length: count }, (_, index) => index * entryBytes)
+    .filter((at) => !isZero(table, at, 16))
+    .map((at) => {
+      const [first, last] = [uint64(table, at + 32), uint64(table, at + 40)];
+      return { offset: first * SECTOR_BYTES, bytes: (last + 1 - first) * SECTOR_BYTES };
+    })
+    .filter(({ bytes }) => bytes > 0);
+}
+
+function* ext4At(offset: number, size: number): Reading<Range | undefined> {
+  if (offset + HEAD_BYTES > size) return undefined;
+  const bytes = ext4Bytes(yield* read({ ...SUPERBLOCK, offset: offset + SUPERBLOCK.offset }, size));
+  return bytes === undefined ? undefined : { offset, bytes };
+}
+
+/** The size of the file system, if this is a superblock of ext2, ext3 or ext4. Its magic number has only 16 bits, so more is checked. */
+function ext4Bytes(superblock: DataView): number | undefined {
+  const field = (at: number): number => superblock.getUint32(at, true);
+  const [blockShift, revision, is64Bit] = [field(0x18), field(0x4c), (field(0x60) & 0x80) !== 0];
+  const blocks = field(0x04) + (is64Bit ? field(0x150) * 2 ** 32 : 0);
+  const isExt4 = superblock.getUint16(0x38, true) === 0xef53 && blockShift <= 6 && revision <= 1 && blocks > 0;
+  return isExt4 ? blocks * (1024 << blockShift) : undefined;
+}
+
+function* read(range: Range, size: number): Reading<DataView> {
+  const bytes = yield whole(range, size, 'its partition table');
+  if (bytes.length < range.bytes) throw new EcsError('BadImage', `it is cut off at byte ${range.offset + bytes.length}; copy it again`);
+  return viewOf(bytes);
+}
+
+function whole(range: Range, size: number, what: string): Range {
+  const end = range.offset + range.bytes;
+  if (end > size) throw new EcsError('BadImage', `it is cut off: it has ${size} bytes, but ${what} ends at byte ${end}; copy it again`);
+  return range;
+}
+
+const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+const uint64 = (view: DataView, at: number): number => Number(view.getBigUint64(at, true));
+const isZero = (view: DataView, at: number, length: number): boolean =>
+  new Uint8Array(view.buffer, view.byteOffset + at, length).every((byte) => byte === 0);

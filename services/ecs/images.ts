@@ -1,0 +1,65 @@
+/** An image is one `random` file in Pangu with the raw bytes of a disk. Nothing else is stored about it. */
+import { posix } from 'node:path';
+import { hasCode, unless } from '../base/errors.ts';
+import type { FileStat, PanguClient } from '../pangu/contract.ts';
+import { EcsError, IMAGES_DIRECTORY, imagePath } from './contract.ts';
+import { type DiskLayout, inspectDisk } from './core/disk-layout.ts';
+
+export interface Image extends DiskLayout {
+  name: string;
+  bytes: number;
+  createdAtMs: number;
+  /** Why no machine can be made from it. */
+  problem?: string;
+}
+
+/** Errors: BadImage. */
+export async function findLayout(read: (position: number, length: number) => Promise<Uint8Array>, size: number): Promise<DiskLayout> {
+  const steps = inspectDisk(size);
+  let step = steps.next();
+  while (!step.done) step = steps.next(await read(step.value.offset, step.value.bytes));
+  return step.value;
+}
+
+/** Of an image, a disk or a snapshot. Errors: ENOENT, BadImage. */
+export async function layoutOf(pangu: PanguClient, path: string): Promise<DiskLayout & { bytes: number }> {
+  const file = await pangu.open(path, 'r');
+  try {
+    const bytes = file.length;
+    return { ...(await findLayout((position, length) => file.read(position, length), bytes)), bytes };
+  } finally {
+    await file.close();
+  }
+}
+
+/** By name. An image that is bad or can't be read is listed with its problem. */
+export async function listImages(pangu: PanguClient): Promise<Image[]> {
+  const images: Image[] = [];
+  if (!(await pangu.stat(IMAGES_DIRECTORY).catch(unless('ENOENT')))) return images;
+  for await (const file of pangu.readdir(IMAGES_DIRECTORY)) {
+    const image = file.type === 'file' ? await describeImage(pangu, file).catch(unless('ENOENT')) : undefined;
+    if (image) images.push(image);
+  }
+  return images;
+}
+
+export async function describeImage(pangu: PanguClient, { path, kind, size, createdAtMs }: FileStat): Promise<Image> {
+  const image = { name: posix.basename(path), bytes: size, createdAtMs, isBootable: false };
+  if (kind !== 'random') return { ...image, problem: 'it is an ordinary file; add images with: feitian ecs image add' };
+  try {
+    return { ...image, ...(await layoutOf(pangu, path)) };
+  } catch (error) {
+    if (!hasCode(error, 'BadImage', 'EIO')) throw error;
+    return { ...image, problem: error.reason };
+  }
+}
+
+/** Moves an image to the trash. Machines have their own clones of it. Errors: UnknownImage. */
+export async function removeImage(pangu: PanguClient, name: string): Promise<void> {
+  try {
+    await pangu.unlink(imagePath(name));
+  } catch (error) {
+    if (!hasCode(error, 'ENOENT')) throw error;
+    throw new EcsError('UnknownImage', `there is no image ${name}; see the images with: feitian ecs image ls`, { cause: error });
+  }
+}
