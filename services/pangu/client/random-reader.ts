@@ -5,8 +5,9 @@ import { cutAtIndexes } from '../core/random-ranges.ts';
 import { orderReplicas } from '../core/replica-order.ts';
 import { crc } from '../crc.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../random-chunk-contract.ts';
-import { RANDOM_INDEXES_MAX, RANDOM_PLACE_MS, type RandomPlace } from '../random-contract.ts';
+import type { RandomPlace } from '../random-contract.ts';
 import type { ClientContext } from './context.ts';
+import { type Located, RandomPlaces } from './random-places.ts';
 import { reportBadReplica } from './report-bad-replica.ts';
 
 const READ_TIMEOUT_MS = 5_000;
@@ -19,15 +20,9 @@ const PAUSE_MS = 250;
 /** Errors that concern the replica and not its server: they are reported to a master. */
 const BAD_REPLICA_CODES = ['BadChecksum', 'DiskFailed'];
 
-interface Known {
-  place: RandomPlace;
-  untilMs: number;
-}
-
 /**
- * Reads a `random` file. The locations of its chunks are cached for `RANDOM_PLACE_MS`, counted from before the request for them until after the
- * reply of a read. After this time, a replica that missed a write is no longer read (master/random/random-replicas.ts). Missing chunks are not
- * cached, because they may be created at any moment.
+ * Reads a `random` file. The locations of its chunks are cached for a short time (random-places.ts). Bytes from a replica are accepted only if a
+ * location that names this replica is valid when they arrive. So a replica that missed a write is never read (master/random/random-replicas.ts).
  *
  * While the file is open for writing, all readers of a chunk use the same replica as long as it answers. A write in progress reaches the replicas
  * at different times, so otherwise readers could see it appear and disappear.
@@ -39,7 +34,10 @@ export class RandomReader implements PanguFile {
   readonly #file: string;
   readonly #patienceMs: number;
   readonly #chunkBytes: number;
-  readonly #known = new Map<number, Known>();
+  readonly #places: RandomPlaces;
+  /** The number of requests to a master, and the one that `#size` and `#open` come from. */
+  #asked = 0;
+  #answered = 0;
   #size: number;
   #open: boolean;
   #closed = false;
@@ -51,6 +49,7 @@ export class RandomReader implements PanguFile {
     this.path = stat.path;
     this.stat = stat;
     this.#chunkBytes = stat.chunkBytes;
+    this.#places = new RandomPlaces(context.clock, (indexes) => this.#locate(indexes));
     this.#size = stat.size;
     this.#open = stat.state === 'open';
   }
@@ -78,13 +77,14 @@ export class RandomReader implements PanguFile {
     const bytes = Buffer.alloc(Math.max(0, Math.min(position + length, size) - position));
     const ranges = cutAtIndexes(position, bytes.length, this.#chunkBytes, RANDOM_TRANSFER_BYTES_MAX);
     const giveUpAtMs = this.#context.clock.monotonicMs() + this.#patienceMs;
-    const absent = await this.#know([...new Set(ranges.map(({ index }) => index))], giveUpAtMs);
+    // Locate the chunks of all pieces together. A single piece locates its chunk itself.
+    const existing = ranges.length > 1 ? await this.#places.find([...new Set(ranges.map(({ index }) => index))]) : undefined;
     let next = 0;
     let failed = false;
     const worker = async (): Promise<void> => {
       while (next < ranges.length && !failed) {
         const { index, offset, length: piece, start } = ranges[next++]!;
-        if (absent.has(index)) continue;
+        if (existing && !existing.has(index)) continue;
         try {
           const read = await this.#readPiece(index, offset, piece, giveUpAtMs);
           if (read) bytes.set(read, start);
@@ -101,8 +101,7 @@ export class RandomReader implements PanguFile {
 
   /** Forgets the location of a chunk that was moved or created; without an index, of all chunks. */
   forget(index?: number): void {
-    if (index === undefined) this.#known.clear();
-    else this.#known.delete(index);
+    this.#places.forget(index);
   }
 
   async write(): Promise<void> {
@@ -144,11 +143,11 @@ export class RandomReader implements PanguFile {
     for (let round = 1; ; round++) {
       let error: unknown = new Error('no server of this chunk is up');
       let hopeful = false;
-      if (!this.#knownNow(index)) await this.#know([index], giveUpAtMs);
-      const known = this.#known.get(index);
-      if (!known) return undefined;
-      const { chunk, version, ticket } = known.place;
-      for (const { node, address } of this.#order(known.place)) {
+      const located = await this.#find(index);
+      if (!located) return undefined;
+      const { chunk, version, ticket } = located.place;
+      let reply: { node: string; bytes: Buffer } | undefined;
+      for (const { node, address } of this.#order(located.place)) {
         if (address === undefined) {
           hopeful = true;
           continue;
@@ -161,10 +160,7 @@ export class RandomReader implements PanguFile {
             throw new ChunkError('BadChecksum', `bytes of chunk ${chunk} from ${node} do not match their checksums`, {
               details: { offset },
             });
-          if (clock.monotonicMs() <= known.untilMs) return attachment;
-          // The read took so long that this replica may no longer be valid.
-          error = new Error('the cached locations of the chunk have expired');
-          hopeful = true;
+          reply = { node, bytes: attachment };
           break;
         } catch (failure) {
           error = failure;
@@ -176,7 +172,11 @@ export class RandomReader implements PanguFile {
           if (hasCode(failure, ...BAD_REPLICA_CODES)) reportBadReplica(this.#context, chunk, node, failure);
         }
       }
-      this.forget(index);
+      if (reply) {
+        if (clock.monotonicMs() <= located.untilMs || (await this.#isStillValid(located.place, reply.node))) return reply.bytes;
+        error = new Error('the replicas of the chunk changed during the read');
+        hopeful = true;
+      } else this.forget(index);
       if (round > 1 && (!hopeful || clock.monotonicMs() >= giveUpAtMs))
         throw new PanguError('EIO', `${this.path}: no replica of chunk ${chunk} can be read: ${messageOf(error)}`, {
           cause: error,
@@ -194,29 +194,27 @@ export class RandomReader implements PanguFile {
     return [...replicas].sort((a, b) => rank(a) - rank(b));
   }
 
-  #knownNow(index: number): Known | undefined {
-    const known = this.#known.get(index);
-    return known && known.untilMs > this.#context.clock.monotonicMs() ? known : undefined;
+  async #find(index: number): Promise<Located | undefined> {
+    return (await this.#places.find([index])).get(index);
   }
 
-  /** Requests the locations that are unknown or have expired. @returns the indexes of chunks that do not exist */
-  async #know(indexes: readonly number[], giveUpAtMs: number): Promise<Set<number>> {
-    const unknown = indexes.filter((index) => !this.#knownNow(index));
-    for (let at = 0; at < unknown.length; at += RANDOM_INDEXES_MAX) {
-      if (at > 0 && this.#context.clock.monotonicMs() > giveUpAtMs) break;
-      await this.#locate(unknown.slice(at, at + RANDOM_INDEXES_MAX));
-    }
-    return new Set(unknown.filter((index) => !this.#known.has(index)));
+  /** Checks a replica whose location has expired. It has missed no write if the chunk still has the same version and this replica. */
+  async #isStillValid({ index, chunk, version }: RandomPlace, node: string): Promise<boolean> {
+    const now = (await this.#find(index))?.place;
+    return now?.chunk === chunk && now.version === version && now.replicas.some((replica) => replica.node === node);
   }
 
-  async #locate(indexes: number[]): Promise<void> {
-    const untilMs = this.#context.clock.monotonicMs() + RANDOM_PLACE_MS;
-    for (const index of indexes) this.#known.delete(index);
+  async #locate(indexes: number[]): Promise<RandomPlace[]> {
+    const serial = ++this.#asked;
     try {
       const { size, open, chunks } = await this.#context.masters.randomLocate({ file: this.#file, indexes });
-      this.#size = size;
-      this.#open = open;
-      for (const place of chunks) this.#known.set(place.index, { place, untilMs });
+      // Replies to parallel requests arrive in any order.
+      if (serial > this.#answered) {
+        this.#answered = serial;
+        this.#size = size;
+        this.#open = open;
+      }
+      return chunks;
     } catch (error) {
       if (hasCode(error, 'ENOENT')) throw new PanguError('ENOENT', `${this.path} was removed while it was read`, { cause: error });
       throw error;
