@@ -3,6 +3,7 @@ import { OSS, OSS_METRICS } from '../services/oss/metrics.ts';
 import type { Settings } from './board.ts';
 import { clientServiceDashboard, quotaPanel } from './client-service.ts';
 import { dayuDashboard } from './dayu.ts';
+import { ecsDashboard } from './ecs.ts';
 import { fuxiDashboard } from './fuxi.ts';
 import { kuafuDashboard } from './kuafu.ts';
 import { nodesDashboard } from './nodes.ts';
@@ -29,5 +30,6 @@ export const DASHBOARDS: readonly ((settings: Settings) => Dashboard)[] = [
   otsDashboard,
   odpsDashboard,
   rdsDashboard,
+  ecsDashboard,
   temporalDashboard,
 ];

@@ -3,6 +3,7 @@ import { clientServiceAlerts, quotaAlert } from '../client-service.ts';
 import type { AlertGroup } from './alert.ts';
 import { backupAlerts } from './backup.ts';
 import { dayuAlerts } from './dayu.ts';
+import { ecsAlerts } from './ecs.ts';
 import { fuxiAlerts } from './fuxi.ts';
 import { nodeAlerts } from './nodes.ts';
 import { nuwaAlerts } from './nuwa.ts';
@@ -24,5 +25,6 @@ export const ALERT_GROUPS: readonly AlertGroup[] = [
   otsAlerts,
   odpsAlerts,
   rdsAlerts,
+  ecsAlerts,
   backupAlerts,
 ];

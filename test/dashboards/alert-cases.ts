@@ -1,3 +1,5 @@
+import { ECS_ALERT_CASES } from './ecs-alert-cases.ts';
+
 /** When each alert fires and when it is silent, as `promtool test rules` plays it: series with a value every 15 s, and what fires at a moment. */
 export interface AlertCase {
   /** A sentence that begins with the alert. */
@@ -659,4 +661,5 @@ export const ALERT_CASES: readonly AlertCase[] = [
     at: '90m',
     fires: [],
   },
+  ...ECS_ALERT_CASES,
 ];

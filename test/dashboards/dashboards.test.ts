@@ -25,7 +25,7 @@ interface Drawn {
   }[];
 }
 
-const NAMES = ['overview', 'nodes', 'pangu', 'fuxi', 'nuwa', 'kuafu', 'zhongkui', 'dayu', 'oss', 'ots', 'odps', 'rds', 'temporal'];
+const NAMES = ['overview', 'nodes', 'pangu', 'fuxi', 'nuwa', 'kuafu', 'zhongkui', 'dayu', 'oss', 'ots', 'odps', 'rds', 'ecs', 'temporal'];
 
 let out: string;
 const drawn = new Map<string, Drawn>();
