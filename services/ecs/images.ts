@@ -23,9 +23,9 @@ export async function findLayout(read: (position: number, length: number) => Pro
 
 /** Of an image, a disk or a snapshot. Errors: ENOENT, BadImage. */
 export async function layoutOf(pangu: PanguClient, path: string): Promise<DiskLayout & { bytes: number }> {
-  const file = await pangu.open(path, 'r');
+  const { id, size: bytes } = await pangu.stat(path);
+  const file = await pangu.open(path, 'r', { id });
   try {
-    const bytes = file.length;
     return { ...(await findLayout((position, length) => file.read(position, length), bytes)), bytes };
   } finally {
     await file.close();

@@ -16,7 +16,7 @@ export async function saveDisk(
   file: string,
   { offset = 0, onProgress, signal }: CopyOptions & { offset?: number } = {},
 ): Promise<void> {
-  const { id, size, state, modifiedAtMs } = await pangu.stat(path);
+  const { id, size, state, chunkBytes, modifiedAtMs } = await pangu.stat(path);
   const busy = new PanguError('EBUSY', `${path} is being written; copy a snapshot of it`);
   if (state === 'open') throw busy;
   if (offset > size) throw new PanguError('EINVAL', `${path} ends before byte ${offset}`);
@@ -25,14 +25,21 @@ export async function saveDisk(
   try {
     await using local = await open(aside, 'wx', 0o600);
     await local.truncate(size - offset);
-    for (let at = offset; at < size; at += DISK_CHUNK_BYTES) {
-      signal?.throwIfAborted();
-      const bytes = await disk.read(at, DISK_CHUNK_BYTES);
-      await writeSparse(local, at - offset, bytes);
-      onProgress?.(bytes.length);
+    let done = offset;
+    // Only chunks that were ever written exist.
+    for (const chunk of await pangu.locate(path)) {
+      const end = Math.min(chunk.offset + chunkBytes, size);
+      for (let at = Math.max(chunk.offset, done); at < end; at = done) {
+        signal?.throwIfAborted();
+        const length = Math.min(DISK_CHUNK_BYTES, end - at);
+        await writeSparse(local, at - offset, await disk.read(at, length));
+        onProgress?.(at + length - done);
+        done = at + length;
+      }
     }
+    onProgress?.(size - done);
     const after = await pangu.stat(path);
-    if (after.state === 'open' || after.modifiedAtMs !== modifiedAtMs) throw busy;
+    if (after.id !== id || after.state === 'open' || after.modifiedAtMs !== modifiedAtMs) throw busy;
     await local.sync();
     await rename(aside, file);
     await syncDirectory(dirname(file));

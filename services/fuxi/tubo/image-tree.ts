@@ -3,7 +3,7 @@
  * package. Instead each path is resolved as a process would do it whose root is that directory, and so it never leads outside.
  */
 import { createReadStream } from 'node:fs';
-import { chmod, link, lstat, mkdir, open, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, lchown, link, lstat, mkdir, open, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, posix } from 'node:path';
 import { Parser, type ReadEntry } from 'tar';
 import { modeInImage, whiteoutOf } from '../core/image-layer.ts';
@@ -15,9 +15,15 @@ const [SMALL_BYTES, SMALL_FILES] = [2 ** 20, 16];
 /** The number of links that are followed, as in Linux. */
 const LINKS_MAX = 40;
 
+export interface TreeOptions {
+  /** Keeps owners and all bits of modes, as a whole system needs them. This needs root. @default false: every user can read everything */
+  keepsOwners?: boolean;
+}
+
 export class ImageTree {
   readonly #root: string;
   readonly #limits: typeof IMAGE_LIMITS;
+  readonly #keepsOwners: boolean;
   #entries = 0;
   #bytes = 0;
   /** What the present tar has written. The rest is of earlier ones. */
@@ -28,9 +34,10 @@ export class ImageTree {
   /** Small files that are being written, by path. */
   readonly #writing = new Map<string, Promise<void>>();
 
-  constructor(root: string, limits = IMAGE_LIMITS) {
+  constructor(root: string, limits = IMAGE_LIMITS, { keepsOwners = false }: TreeOptions = {}) {
     this.#root = root;
     this.#limits = limits;
+    this.#keepsOwners = keepsOwners;
   }
 
   /** Adds a tar, which may be compressed with gzip. */
@@ -50,6 +57,9 @@ export class ImageTree {
       parser.on('entry', (entry: ReadEntry) => {
         written = written.then(() => this.#write(entry));
         written.catch(fail);
+      });
+      parser.on('ignoredEntry', ({ type, path }: ReadEntry) => {
+        if (type === 'SparseFile') fail(new Error(`${path} is stored as a sparse file; make the tar without --sparse`));
       });
       parser.on('error', fail);
       parser.on('end', resolve);
@@ -101,7 +111,7 @@ export class ImageTree {
   }
 
   async #write(entry: ReadEntry): Promise<void> {
-    const { type, size, mode = 0o755, linkpath = '' } = entry;
+    const { type, size, linkpath = '' } = entry;
     const name = posix.join('/', entry.path);
     const whiteout = whiteoutOf(basename(name));
     this.#entries++;
@@ -113,19 +123,45 @@ export class ImageTree {
     await this.#settle();
     if (whiteout) await this.#hide(dirname(await this.#place(name)), whiteout.kind === 'one' ? whiteout.name : undefined);
     else if (type === 'Directory' || type === 'GNUDumpDir') {
-      if (name !== '/') await this.makeDirectory(name, modeInImage(mode));
-    } else if (type === 'SymbolicLink') await symlink(linkpath, await this.#free(name));
-    else if (type === 'Link') await link(await this.#place(posix.join('/', linkpath)), await this.#free(name));
+      if (name !== '/') {
+        await this.makeDirectory(name, this.#modeOf(entry));
+        await this.#setOwner(await this.#place(name), entry);
+      }
+    } else if (type === 'SymbolicLink') {
+      const path = await this.#free(name);
+      await symlink(linkpath, path);
+      await this.#setOwner(path, entry);
+    } else if (type === 'Link') await link(await this.#place(posix.join('/', linkpath)), await this.#free(name));
     // Devices and pipes are left out: the program gets those of the node.
     entry.resume();
   }
 
   async #writeFile(path: string, entry: ReadEntry): Promise<void> {
     if (this.#writing.size === SMALL_FILES || this.#writing.has(path)) await this.#settle();
-    if (entry.size > SMALL_BYTES) return writeWhole(path, entry, entry as AsyncIterable<Buffer>);
-    const written = writeWhole(path, entry, await entry.concat());
+    if (entry.size > SMALL_BYTES) return this.#writeWhole(path, entry, entry as AsyncIterable<Buffer>);
+    const written = this.#writeWhole(path, entry, await entry.concat());
     written.catch(() => {}); // `#settle` reports it
     this.#writing.set(path, written);
+  }
+
+  async #writeWhole(path: string, entry: ReadEntry, content: Buffer | AsyncIterable<Buffer>): Promise<void> {
+    await remove(path);
+    await using handle = await open(path, 'wx');
+
+    await writeFile(handle, content);
+    // The owner comes first, because a change of it clears the setuid bit.
+    await this.#setOwner(path, entry);
+    await handle.chmod(this.#modeOf(entry));
+    // Python uses a compiled file only if the time of its source is the same.
+    if (entry.mtime) await handle.utimes(entry.mtime, entry.mtime);
+  }
+
+  #modeOf({ mode = 0o755 }: ReadEntry): number {
+    return this.#keepsOwners ? mode & 0o7777 : modeInImage(mode);
+  }
+
+  async #setOwner(path: string, { uid = 0, gid = 0 }: ReadEntry): Promise<void> {
+    if (this.#keepsOwners) await lchown(path, uid, gid);
   }
 
   async #settle(): Promise<void> {
@@ -163,16 +199,6 @@ export class ImageTree {
       else if (found.isDirectory()) await this.#hide(path);
     }
   }
-}
-
-async function writeWhole(path: string, { mode = 0o755, mtime }: ReadEntry, content: Buffer | AsyncIterable<Buffer>): Promise<void> {
-  await remove(path);
-  await using handle = await open(path, 'wx');
-
-  await writeFile(handle, content);
-  await handle.chmod(modeInImage(mode));
-  // Python uses a compiled file only if the time of its source is the same.
-  if (mtime) await handle.utimes(mtime, mtime);
 }
 
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });

@@ -9,13 +9,21 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { IMAGE_MOUNTS } from '../runner/enter-image.ts';
 import type { ImageOfTask } from '../runner/messages.ts';
-import { ImageTree } from './image-tree.ts';
+import { IMAGE_LIMITS, ImageTree, type TreeOptions } from './image-tree.ts';
 
 /** `into`: an empty directory. Errors: what is wrong with the image. */
 export async function unpackImage(file: string, into: string): Promise<void> {
+  const { tree, environment } = await unpackRoot(file, into);
+  await writeFile(join(into, 'environment.json'), JSON.stringify(environment));
+  for (const [path, mode] of IMAGE_MOUNTS.directories) await tree.makeDirectory(path, mode);
+  for (const path of IMAGE_MOUNTS.files) await tree.makeFile(path);
+}
+
+/** Writes only `root/`, with nothing added to it. */
+export async function unpackRoot(file: string, into: string, options?: TreeOptions): Promise<{ tree: ImageTree; environment: string[] }> {
   const [root, aside] = [join(into, 'root'), join(into, 'archive')];
   await mkdir(aside);
-  const archive = new ImageTree(aside);
+  const archive = new ImageTree(aside, IMAGE_LIMITS, options);
   await archive.add(file);
   const json = async (name: string): Promise<unknown> => {
     try {
@@ -25,18 +33,16 @@ export async function unpackImage(file: string, into: string): Promise<void> {
     }
   };
   const saved = await findSavedImage(json, process.arch);
-  const tree = new ImageTree(root);
-  if (saved) {
-    await mkdir(root);
-    for (const layer of saved.layers) await tree.add(await archive.resolve(layer));
-    await writeFile(join(into, 'environment.json'), JSON.stringify(environmentOf(await json(saved.config))));
-    await rm(aside, { recursive: true });
-  } else {
-    await writeFile(join(into, 'environment.json'), '[]');
+  const tree = new ImageTree(root, IMAGE_LIMITS, options);
+  if (!saved) {
     await rename(aside, root);
+    return { tree, environment: [] };
   }
-  for (const [path, mode] of IMAGE_MOUNTS.directories) await tree.makeDirectory(path, mode);
-  for (const path of IMAGE_MOUNTS.files) await tree.makeFile(path);
+  await mkdir(root);
+  for (const layer of saved.layers) await tree.add(await archive.resolve(layer));
+  const environment = environmentOf(await json(saved.config));
+  await rm(aside, { recursive: true });
+  return { tree, environment };
 }
 
 export async function openImage(directory: string): Promise<ImageOfTask> {

@@ -1,0 +1,104 @@
+/** Turns a source of any format into a raw disk, and stores that as an image. */
+import { open, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hasCode, unless } from '../../services/base/errors.ts';
+import { DISK_BYTES_MAX, DISK_CHUNK_BYTES, EcsError, MIB } from '../../services/ecs/contract.ts';
+import { HEAD_BYTES } from '../../services/ecs/core/disk-layout.ts';
+import { type Image, layoutOf } from '../../services/ecs/images.ts';
+import { writeSparse } from '../../services/ecs/sparse.ts';
+import { checkDiskBytes, checkNameIsFree, cloneImage, storeImage } from '../../services/ecs/store-image.ts';
+import type { PanguClient } from '../../services/pangu/contract.ts';
+import { say } from '../cli/ui/action.ts';
+import { buildDebian, type DebianOptions } from './build-debian.ts';
+import { type Bytes, decompress, peek } from './byte-streams.ts';
+import { compressionOf, type Format, formatOf } from './image-format.ts';
+import { isInPangu, openSource, type Stores, withoutQuery } from './image-source.ts';
+import { requirePrograms } from './programs.ts';
+import { checkQcow2Header, qcow2ToRaw } from './qcow2.ts';
+import { tarPrograms, tarToExt4 } from './tar-to-ext4.ts';
+import { inWorkspace, type Workspace, withProgress } from './workspace.ts';
+
+/** Errors: BadImage, ImageExists, ProgramMissing. */
+export async function addImage(stores: Stores, name: string, source: string): Promise<Image> {
+  const { pangu } = stores;
+  await checkNameIsFree(pangu, name);
+  if (isInPangu(source) && (await canBeCloned(pangu, source))) return cloneImage(pangu, name, source);
+  try {
+    return await inWorkspace(async (workspace) => {
+      const { file, format } = await fetchFile(stores, source, workspace);
+      return store(pangu, name, await toRaw(file, format, workspace), workspace);
+    });
+  } catch (error) {
+    throw hasCode(error, 'BadImage') ? new EcsError('BadImage', `${withoutQuery(source)}: ${error.reason}`, { cause: error }) : error;
+  }
+}
+
+export async function addDebian(pangu: PanguClient, name: string, options: DebianOptions): Promise<Image> {
+  await checkNameIsFree(pangu, name);
+  return inWorkspace(async (workspace) => store(pangu, name, await buildDebian(options, workspace), workspace));
+}
+
+/** True for the disks and snapshots of machines, and for other images. */
+async function canBeCloned(pangu: PanguClient, path: string): Promise<boolean> {
+  const { kind, chunkBytes, size } = await pangu.stat(path);
+  if (kind !== 'random' || chunkBytes !== DISK_CHUNK_BYTES || size % MIB !== 0 || size > DISK_BYTES_MAX) return false;
+  return (await layoutOf(pangu, path).catch(unless('BadImage'))) !== undefined;
+}
+
+/** Returns the source as an uncompressed local file. Its first bytes are checked before the rest is read. */
+async function fetchFile(stores: Stores, name: string, workspace: Workspace): Promise<{ file: string; format: Format }> {
+  const finished = new AbortController();
+  const signal = AbortSignal.any([workspace.signal, finished.signal]);
+  try {
+    const source = await openSource(stores, name, signal);
+    let onProgress: ((bytes: number) => void) | undefined;
+    async function* counted(): Bytes {
+      for await (const piece of source.bytes) {
+        signal.throwIfAborted();
+        onProgress?.(piece.length);
+        yield piece;
+      }
+    }
+    const outer = await peek(counted(), HEAD_BYTES);
+    const compression = compressionOf(outer.head);
+    const { head, all } = compression ? await peek(decompress(compression, outer.all, signal), HEAD_BYTES) : outer;
+    const format = formatOf(head);
+    if (format === 'qcow2') checkQcow2Header(head);
+    requirePrograms('convert this image', { raw: [], qcow2: ['qemu-img' as const], tar: tarPrograms() }[format]);
+    if (source.file && !compression) return { file: source.file, format };
+    const file = join(workspace.directory, 'source');
+    await withProgress('reading', source.size, (report) => {
+      onProgress = report;
+      return writeLocal(all, file);
+    });
+    return { file, format };
+  } finally {
+    finished.abort();
+  }
+}
+
+async function writeLocal(bytes: Bytes, file: string): Promise<void> {
+  await using local = await open(file, 'wx');
+  let size = 0;
+  for await (const piece of bytes) {
+    checkDiskBytes(size + piece.length);
+    await writeSparse(local, size, piece);
+    size += piece.length;
+  }
+  await local.truncate(size);
+}
+
+async function toRaw(file: string, format: Format, workspace: Workspace): Promise<string> {
+  if (format === 'raw') return file;
+  const raw = join(workspace.directory, 'disk.raw');
+  if (format === 'tar') await tarToExt4(file, raw, 0, workspace);
+  else {
+    say('converting from qcow2 …');
+    await qcow2ToRaw(file, raw, workspace.signal);
+  }
+  return raw;
+}
+
+async function store(pangu: PanguClient, name: string, raw: string, { signal }: Workspace): Promise<Image> {
+  return withProgress('storing', (await stat(raw)).size, (onProgress) => storeImage(pangu, name, raw, { onProgress, signal }));
+}

@@ -1,0 +1,34 @@
+/** The format of a file is told by its first bytes, never by its name. */
+import { EcsError } from '../../services/ecs/contract.ts';
+import { beginsLikeDisk } from '../../services/ecs/core/disk-layout.ts';
+
+export type Format = 'raw' | 'qcow2' | 'tar';
+/** Each is also the name of its program. */
+export type Compression = 'gzip' | 'xz' | 'zstd';
+
+const COMPRESSION_MAGIC: [Compression, string][] = [
+  ['gzip', '\x1f\x8b\x08'],
+  ['xz', '\xfd7zXZ\0'],
+  ['zstd', '\x28\xb5\x2f\xfd'],
+  // pzstd begins with a frame that is skipped.
+  ['zstd', '\x50\x2a\x4d\x18'],
+];
+const FORMATS = 'a raw disk, an ext4 file system, a qcow2 file, a tar of a root file system, or an archive of Docker or OCI';
+
+const hasText = (head: Buffer, at: number, text: string): boolean => head.toString('latin1', at, at + text.length) === text;
+
+export const compressionOf = (head: Buffer): Compression | undefined => COMPRESSION_MAGIC.find(([, magic]) => hasText(head, 0, magic))?.[0];
+
+/** `head`: the first `HEAD_BYTES` of the uncompressed data, or all of it. Errors: BadImage. */
+export function formatOf(head: Buffer): Format {
+  if (hasText(head, 0, 'QFI\xfb')) return 'qcow2';
+  if (hasText(head, 257, 'ustar')) return 'tar';
+  if (beginsLikeDisk(head)) return 'raw';
+  if (head.length === 0) throw new EcsError('BadImage', 'it is empty');
+  if (/^\s*<(!doctype|html|head|body|\?xml|!--)/i.test(head.toString()))
+    throw new EcsError('BadImage', 'it is a web page, perhaps with an error or a login; use the address of the image file itself');
+  throw new EcsError(
+    'BadImage',
+    `its format is unknown. An image is ${FORMATS}; it may be compressed with gzip, xz or zstd. Convert other disks with: qemu-img convert -O qcow2`,
+  );
+}

@@ -1,0 +1,42 @@
+import { stat } from 'node:fs/promises';
+import { EcsError } from '../../services/ecs/contract.ts';
+import { checkDiskBytes } from '../../services/ecs/store-image.ts';
+import { ProgramFailed, run } from './programs.ts';
+
+/** Of the header, see docs/interop/qcow2 in QEMU. */
+const AT = { version: 4, backingFile: 8, size: 24, encryption: 32, incompatibleFeatures: 72, end: 80 };
+const EXTERNAL_DATA_FILE = 4n;
+/** Of `qemu-img check`: some clusters are wasted, but no data is harmed. */
+const EXIT_LEAKS = 3;
+
+const damaged = (reason: string): EcsError => new EcsError('BadImage', `this qcow2 file is cut off or damaged (${reason}); copy it again`);
+
+/** Call this before qemu-img sees the file: it would open any local file that the header names. Errors: BadImage. */
+export function checkQcow2Header(head: Buffer): void {
+  if (head.length < AT.end) throw damaged('its header is incomplete');
+  const refuse = (what: string): never => {
+    throw new EcsError('BadImage', `this qcow2 file ${what}; make a complete, plain one with: qemu-img convert -O qcow2`);
+  };
+  if (head.readBigUInt64BE(AT.backingFile) !== 0n) refuse('has a backing file');
+  if (head.readUInt32BE(AT.version) >= 3 && head.readBigUInt64BE(AT.incompatibleFeatures) & EXTERNAL_DATA_FILE)
+    refuse('has an external data file');
+  if (head.readUInt32BE(AT.encryption) !== 0) refuse('is encrypted');
+  checkDiskBytes(Number(head.readBigUInt64BE(AT.size)));
+}
+
+/** Both paths must be absolute, because qemu-img takes `name:` for a protocol. Errors: BadImage. */
+export async function qcow2ToRaw(file: string, raw: string, signal: AbortSignal): Promise<void> {
+  const qemuImg = (verb: string, ...args: string[]): Promise<string> =>
+    run('qemu-img', [verb, '-f', 'qcow2', ...args], { signal }).catch((error) => {
+      if (!(error instanceof ProgramFailed) || /error while writing|\block\b/.test(error.output)) throw error;
+      if (verb === 'check' && error.exitCode === EXIT_LEAKS) return '';
+      throw damaged(error.output.split('\n')[0]!);
+    });
+  // qemu-img reads zeros after the end of a file, and its check misses a cut within the last cluster.
+  await qemuImg('check', file);
+  const extents: { data: boolean; offset?: number; length: number }[] = JSON.parse(await qemuImg('map', '--output=json', file));
+  const { size } = await stat(file);
+  if (extents.some(({ data, offset, length }) => data && offset !== undefined && offset + length > size))
+    throw damaged('its last cluster is incomplete');
+  await qemuImg('convert', '-O', 'raw', file, raw);
+}

@@ -1,0 +1,47 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { messageOf } from '../../services/base/errors.ts';
+import { say } from '../cli/ui/action.ts';
+import { createBytesBar } from '../cli/ui/bars.ts';
+import { untilInterrupted } from '../cli/ui/interrupt.ts';
+
+export interface Workspace {
+  /** For temporary files. Only this user can enter it. */
+  directory: string;
+  /** Aborted by Ctrl-C. */
+  signal: AbortSignal;
+}
+
+/** Runs `use` with a temporary directory, and removes that afterwards, also after Ctrl-C. `parent`: @default TMPDIR */
+export function inWorkspace<T>(use: (workspace: Workspace) => Promise<T>, parent?: string): Promise<T> {
+  return untilInterrupted(async (signal) => {
+    const place = resolve(parent ?? tmpdir());
+    const directory = await mkdtemp(join(place, 'feitian-image-'));
+    try {
+      return await use({ directory, signal });
+    } catch (error) {
+      if (signal.aborted) throw new Error('interrupted; nothing was kept', { cause: error });
+      if (!/no space left on device/i.test(messageOf(error))) throw error;
+      const advice = parent === undefined ? 'free some space, or set TMPDIR to a directory on a larger disk' : 'free some space';
+      throw new Error(`the disk of ${place} is full; ${advice}`, { cause: error });
+    } finally {
+      await rm(directory, { recursive: true, force: true });
+    }
+  });
+}
+
+/** Shows a step on standard error: as a bar in a terminal, else as one line. */
+export async function withProgress<T>(
+  label: string,
+  totalBytes: number | undefined,
+  work: (onProgress: (bytes: number) => void) => Promise<T>,
+): Promise<T> {
+  if (!process.stderr.isTTY) say(`${label} …`);
+  const bar = createBytesBar(label, totalBytes);
+  try {
+    return await work(bar.add);
+  } finally {
+    bar.stop();
+  }
+}
