@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { shellWords } from '../../infra/cli/ui/shell-words.ts';
+import { shellWords } from '../../services/base/shell-words.ts';
 
 test('a shell reads a command as it is shown', () => {
   const words = ['echo', 'a b', "it's", '$HOME', '', '*', '--x=1'];

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { CronError } from '../../../services/base/cron.ts';
+import { shellWords } from '../../../services/base/shell-words.ts';
 import { print, printJson, UsageError } from '../ui/action.ts';
 import { existingApp } from '../ui/app/existing-app.ts';
 import { leftOutSecrets } from '../ui/app/left-out-secrets.ts';
 import { createSchedule, removeSchedule, schedulesOf, timesOf } from '../ui/app/schedules.ts';
 import { inCluster } from '../ui/cluster.ts';
-import { shellWords } from '../ui/shell-words.ts';
 import { renderTable } from '../ui/table.ts';
 import { onTemporal, withTemporal } from '../ui/temporal.ts';
 import { formatTime } from '../ui/units.ts';

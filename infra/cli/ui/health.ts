@@ -1,6 +1,7 @@
 /** What `feitian health` looks at. Causes come before what follows from them, and what can't be seen is a problem too. */
 import type { Client } from '@temporalio/client';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { shellWords } from '../../../services/base/shell-words.ts';
 import { backfilledJobId } from '../../../services/fuxi/backfill-contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
@@ -17,7 +18,6 @@ import { findMissingServices } from './missing-services.ts';
 import { panguMasterOf } from './pangu-master.ts';
 import { allStatuses } from './rds/status.ts';
 import { backfillCommand } from './schedule-view.ts';
-import { shellWords } from './shell-words.ts';
 import { shennongOf } from './shennong.ts';
 import { withTemporal } from './temporal.ts';
 import { quantity } from './units.ts';

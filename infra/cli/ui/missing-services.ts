@@ -1,10 +1,10 @@
 /** Services that should run on a node whose agent knows nothing of them: after a restore, or after the node has lost its disk. */
 
 import { resolve } from 'node:path';
+import { shellWords } from '../../../services/base/shell-words.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
 import type { Membership } from './cluster.ts';
 import { AGENT_TIMEOUT_MS, askAgents, dayuMasterOf } from './dayu.ts';
-import { shellWords } from './shell-words.ts';
 
 /** @returns one line for each service, with the command that starts it */
 export const describeMissingServices = async (member: Membership, dir: string): Promise<string[]> =>
