@@ -1,7 +1,7 @@
 import { hasCode } from '../base/errors.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 import { DEFAULT_GROUP } from './groups-contract.ts';
-import { storedGroups } from './stored-settings.ts';
+import { storedGroups } from './settings-contract.ts';
 
 export interface QueryLimit {
   /** The group that has it. */

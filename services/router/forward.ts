@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { joinSockets } from '../base/join-sockets.ts';
 import type { Failure } from './attempt.ts';
 import type { Instance } from './core/services.ts';
-import { join } from './join.ts';
 import { CONNECT_MS_MAX } from './pools.ts';
 
 /** A machine that has died does not end its connections. That is noticed some seconds after this time without data. */
@@ -24,7 +24,7 @@ export async function forward(near: Socket, { host, port }: Instance): Promise<F
   } finally {
     near.off('close', leave);
   }
-  join(near, far, cut);
+  joinSockets(near, far, cut);
   await Promise.all([near, far].map((side) => new Promise((resolve) => side.once('close', resolve))));
   return undefined;
 }

@@ -1,10 +1,10 @@
 import { type IncomingMessage, request as requestOf, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { joinSockets } from '../base/join-sockets.ts';
 import type { Failure } from './attempt.ts';
 import { responseHeaders } from './core/headers.ts';
 import type { Instance } from './core/services.ts';
-import { join } from './join.ts';
 import { CONNECT_MS_MAX } from './pools.ts';
 
 /** An HTTP connection on which the client asked for another protocol, such as WebSocket. */
@@ -43,7 +43,7 @@ export function tunnel(
       socket.write(headOf(answer), 'latin1');
       if (farHead.length > 0) socket.write(farHead);
       if (head.length > 0) far.write(head);
-      join(socket, far, (side) => side.destroy());
+      joinSockets(socket, far, (side) => side.destroy());
       far.once('close', () => resolve(undefined));
     });
     asked.once('response', (answer) => {

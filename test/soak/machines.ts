@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { freePort } from '../../infra/cluster/ports.ts';
 import { temporalCommand } from '../../infra/cluster/temporal.ts';
 import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
-import { join as joinSockets } from '../../services/router/join.ts';
+import { joinSockets } from '../../services/base/join-sockets.ts';
 import { withPostgres } from '../helpers/postgres.ts';
 import { writeSmallApp } from '../helpers/small-app.ts';
 import { SteadyRequests } from '../helpers/steady-requests.ts';

@@ -10,7 +10,7 @@ import type { NuwaClient } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import { FUXI_MASTER_SERVICE, type WorkflowPort } from '../contract.ts';
 import { fuxiMasterService } from '../master-contract.ts';
-import { storedDrains, storedGroups } from '../stored-settings.ts';
+import { storedDrains, storedGroups } from '../settings-contract.ts';
 import { recover } from './background/recover.ts';
 import { SWEEP_INTERVAL_MS, sweep } from './background/sweep.ts';
 import { watchNodes } from './background/watch-nodes.ts';

@@ -14,10 +14,10 @@ import { readClusterInfo } from '../../../infra/cluster/cluster-file.ts';
 import { freePort } from '../../../infra/cluster/ports.ts';
 import { temporalCommand } from '../../../infra/cluster/temporal.ts';
 import { ensureTemporalCli } from '../../../infra/setup/temporal.ts';
+import { joinSockets } from '../../../services/base/join-sockets.ts';
 import { sendSignal } from '../../../services/base/process.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
 import { Records } from '../../../services/rds/client.ts';
-import { join as joinSockets } from '../../../services/router/join.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
 import { COMMAND, feitian } from '../../infra/feitian.ts';
 

@@ -1,7 +1,7 @@
 import type { Logger } from '../../../base/log.ts';
 import { ensureNode, keepFollowing } from '../../../nuwa/client.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
-import type { Stored } from '../../stored-settings.ts';
+import type { Stored } from '../../settings-contract.ts';
 
 export interface WatchSettingsOptions {
   nuwa: NuwaClient;

@@ -1,6 +1,6 @@
 import { hasCode } from '../../../base/errors.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
-import { storedDrains } from '../../stored-settings.ts';
+import { storedDrains } from '../../settings-contract.ts';
 
 /** Stores in Nuwa that a node gets no new work, or with the reason `null` that it gets some again. `changed` is false if it was not drained. */
 export function createDrain(nuwa: NuwaClient) {

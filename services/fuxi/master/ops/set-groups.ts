@@ -3,7 +3,7 @@ import type { Problem } from '../../../base/problems.ts';
 import type { NuwaClient, Operation } from '../../../nuwa/contract.ts';
 import { groupProblems } from '../../core/pool/check-groups.ts';
 import type { GroupSettings } from '../../groups-contract.ts';
-import { storedGroups } from '../../stored-settings.ts';
+import { storedGroups } from '../../settings-contract.ts';
 
 const TRIES = 5;
 
