@@ -41,8 +41,7 @@ export async function buildDebian({ suite, include = [], mirror }: DebianOptions
     `--customize-hook=${inside(SYSTEM_SCRIPT)}`,
   ];
   say(`installing Debian ${suite}; this takes a few minutes`);
-  // mmdebstrap mounts /dev and /proc in a temporary directory of its own. That stays outside the workspace, which is removed recursively.
-  await run('mmdebstrap', [...options, '--', suite, tar, ...(mirror ? [mirror] : [])], { signal: workspace.signal, onLine: showStep });
+  await mmdebstrap([...options, '--', suite, tar, ...(mirror ? [mirror] : [])], workspace.signal);
   await tarToExt4(tar, disk, isBootable ? PARTITION_OFFSET : 0, workspace);
   if (isBootable) {
     await using file = await open(disk, 'r+');
@@ -51,7 +50,18 @@ export async function buildDebian({ suite, include = [], mirror }: DebianOptions
   return disk;
 }
 
-function showStep(line: string): void {
-  const step = /^I: (.+)\.\.\.$/.exec(line)?.[1];
-  if (step) say(`  ${step} …`);
+/** It mounts /dev and /proc in a temporary directory of its own. That must stay outside the workspace, which is removed recursively. */
+async function mmdebstrap(args: string[], signal: AbortSignal): Promise<void> {
+  const errors: string[] = [];
+  const onLine = (line: string): void => {
+    const step = /^I: ([^:]+)\.\.\.$/.exec(line)?.[1];
+    if (step) say(`  ${step} …`);
+    if (line.startsWith('E: ')) errors.push(line.slice('E: '.length));
+  };
+  await run('mmdebstrap', args, { signal, onLine }).catch((error) => {
+    // Later errors are consequences of the first. If that is not about finding packages, only the last output explains it.
+    if (!/locate|candidate|fetch|Release file|held broken/.test(errors[0] ?? '')) throw error;
+    const advice = 'check --suite, --include and --mirror, and that this machine reaches the mirror';
+    throw new Error(`Debian could not be installed: ${errors[0]!.replace(/\.$/, '')}; ${advice}`, { cause: error });
+  });
 }

@@ -64,5 +64,10 @@ export const SYSTEM_SCRIPT = [
   ),
   loginAsRoot('serial-getty@ttyS0.service'),
   loginAsRoot('console-getty.service'),
-  'systemctl mask apt-daily.timer apt-daily-upgrade.timer',
+  // Without KVM, a busy node may need more than the usual 90 seconds to find the serial port. The console would then have no login.
+  write('/etc/systemd/system.conf.d/feitian.conf', '[Manager]', 'DefaultDeviceTimeoutSec=10min'),
+  // Nothing uses the network by itself.
+  'systemctl mask apt-daily.timer apt-daily.service apt-daily-upgrade.timer apt-daily-upgrade.service',
+  // These are only for LVM, and slow down each boot.
+  'systemctl mask e2scrub_reap.service e2scrub_all.timer',
 ].join('\n');
