@@ -1,3 +1,4 @@
+import type { NodeAbilities } from '../services/ecs/keeper-contract.ts';
 import { createPlanBuild } from './ace/plan-build.ts';
 import { createPlanCron } from './ace/plan-cron.ts';
 import { createMeasureBuild, createRegisterBuild } from './ace/register-build.ts';
@@ -32,6 +33,8 @@ import { createRemoveNode } from './dayu/remove-node.ts';
 import type { DayuServices } from './dayu/services.ts';
 import { createSetDraining } from './dayu/set-draining.ts';
 import { createSplitRequests } from './dayu/split-requests.ts';
+import { createEcsActivities } from './ecs/index.ts';
+import type { EcsServices } from './ecs/services.ts';
 import { createCheckAfter } from './fuxi/check-after.ts';
 import { createCleanupJob } from './fuxi/cleanup-job.ts';
 import { createExchange } from './fuxi/exchange.ts';
@@ -67,6 +70,7 @@ export function createActivities(
     AceServices &
     OdpsServices &
     RdsServices &
+    EcsServices &
     RemedyServices,
 ) {
   return {
@@ -116,6 +120,7 @@ export function createActivities(
     ...createOtsSteps(services),
     planQuery: createPlanQuery(services),
     ...createRdsActivities(services),
+    ...createEcsActivities(services),
     ...createRemedyActivities(services),
   };
 }
@@ -129,6 +134,8 @@ export interface NodeActivities {
   removeApplication: ReturnType<typeof createRemoveApplication>;
   observe: ReturnType<typeof createObserve>;
   prepareDatabaseNode: ReturnType<typeof createPrepareDatabaseNode>;
+  /** Finds out which machines this node can run. */
+  probeMachineNode(): Promise<NodeAbilities>;
   /** Deletes logs that nothing has written to for this long. @returns their bytes */
   cleanLogs(request: { olderThanMs: number }): Promise<number>;
 }

@@ -11,6 +11,7 @@ import { createLogger } from '../services/base/log.ts';
 import type { RoleConfig, RunningRole } from '../services/base/role.ts';
 import type { InstancesUse } from '../services/dayu/agent/agent.ts';
 import { startDayuAgent } from '../services/dayu/agent/server.ts';
+import { probeNode } from '../services/ecs/probe-node.ts';
 import { tuboQueue } from '../services/fuxi/contract.ts';
 import { startTubo, type Tubo } from '../services/fuxi/tubo/server.ts';
 import { tellNode } from '../services/shennong/client.ts';
@@ -49,6 +50,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     observe: createObserve(agent),
     leaveTubo: createLeaveTubo(tubo),
     prepareDatabaseNode: createPrepareDatabaseNode(databasePrograms(node.id)),
+    probeMachineNode: probeNode,
     cleanLogs: ({ olderThanMs }) => beating(() => clearOldLogs(config.dataDir, Date.now() - olderThanMs)),
   };
   const worker = await Worker.create({

@@ -24,6 +24,7 @@ import { createBackupSources } from './backup/sources.ts';
 import { launchersProcesses } from './cluster/launchers-processes.ts';
 import { createNodeProvider } from './node-provider.ts';
 import { startCaringForDatabases } from './temporal/care-for-databases.ts';
+import { startCaringForMachines } from './temporal/care-for-machines.ts';
 import { startCleaningEndedJobs } from './temporal/clean-ended-jobs.ts';
 import { startCleaningFailedJobs } from './temporal/clean-failed-jobs.ts';
 import { startCleaningSentPrograms } from './temporal/clean-sent-programs.ts';
@@ -105,6 +106,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const backups = startReportingBackups({ nuwa: member.nuwa, client, log });
   const cleaning = [
     startCaringForDatabases({ nuwa: member.nuwa, kuafu: member.kuafu, pangu, client, log }),
+    startCaringForMachines({ nuwa: member.nuwa, kuafu: member.kuafu, client, log }),
     startRemedies({ shennong, client, log }),
     startDailyOssWork({ ossWork, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),

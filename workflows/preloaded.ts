@@ -11,6 +11,8 @@ import * as dayu from '../services/dayu/contract.ts';
 import * as dayuNodesDocuments from '../services/dayu/core/nodes-documents.ts';
 import * as dayuRollout from '../services/dayu/core/rollout.ts';
 import * as dayuNodes from '../services/dayu/nodes-contract.ts';
+import * as ecs from '../services/ecs/contract.ts';
+import * as ecsWork from '../services/ecs/work-contract.ts';
 import * as fuxiBackfill from '../services/fuxi/backfill-contract.ts';
 import * as fuxi from '../services/fuxi/contract.ts';
 import * as fuxiDocument from '../services/fuxi/core/document.ts';
@@ -32,6 +34,8 @@ for (const module of [
   dayuNodes,
   dayuNodesDocuments,
   dayuRollout,
+  ecs,
+  ecsWork,
   fuxi,
   fuxiBackfill,
   fuxiDocument,

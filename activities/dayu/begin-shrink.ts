@@ -1,5 +1,6 @@
 import { shrinkProblems } from '../../services/dayu/core/nodes-checks.ts';
 import { SHRINK_LOCK_PATH, type Shrink, type ShrinkFacts } from '../../services/dayu/nodes-contract.ts';
+import { Machines } from '../../services/ecs/client.ts';
 import { Records } from '../../services/rds/client.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import { readClusterFacts } from './cluster-facts.ts';
@@ -11,7 +12,11 @@ export function createBeginShrink(services: NodeServices) {
   return async function beginShrink({ holder, document }: { holder: Holder; document: Shrink }): Promise<ShrinkFacts> {
     // Each shrink checks the remaining nodes as if no others were leaving.
     const other = await takeRunLock(services, SHRINK_LOCK_PATH, holder);
-    const facts = { ...(await readClusterFacts(services)), databases: await new Records(services.nuwa).list() };
+    const facts = {
+      ...(await readClusterFacts(services)),
+      databases: await new Records(services.nuwa).list(),
+      machines: await new Machines(services.nuwa).list(),
+    };
     const problems = shrinkProblems(document, facts, other?.workflowId);
     if (problems.length > 0) {
       if (!other) await releaseRunLock(services, SHRINK_LOCK_PATH, holder);

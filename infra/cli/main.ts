@@ -27,6 +27,7 @@ const GROUPS: Record<string, () => Promise<{ register(program: Command): void }>
   dayu: () => import('./commands/dayu.ts'),
   app: () => import('./commands/app.ts'),
   rds: () => import('./commands/rds.ts'),
+  ecs: () => import('./commands/ecs.ts'),
   archive: () => import('./commands/archive.ts'),
   dashboards: () => import('./commands/dashboards.ts'),
   migrate: () => import('./commands/migrate.ts'),

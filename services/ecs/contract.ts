@@ -55,13 +55,13 @@ export const DISK_CHUNK_BYTES = 16 * MIB;
 export const DISK_BYTES_MAX = 1024 * GIB;
 
 /** In a rule: all clients of the router. */
-export const ANYONE = 'anyone';
+export const OUTSIDE = 'outside';
 export const SSH_PORT = 22;
 
 export const machineName = z
   .string()
   .regex(/^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$/, 'must be 1 to 30 lower-case letters, digits and "-", and begin with a letter')
-  .refine((name) => name !== ANYONE, 'is reserved for rules');
+  .refine((name) => name !== OUTSIDE, 'is reserved for rules');
 /** Of images and snapshots. */
 export const diskName = z
   .string()
@@ -86,6 +86,8 @@ export const portNumber = z.int().min(1, 'must be 1 to 65535').max(65_535, 'must
 export const machineSchema = z.object({
   name: z.string(),
   id: z.string(),
+  /** Grows with each change. */
+  revision: z.int(),
   /** The name that it shares with the machines that were made with it. */
   group: z.string().optional(),
   quotaGroup: z.string(),

@@ -11,7 +11,8 @@ import {
 } from '../../../services/fuxi/groups-contract.ts';
 import { UsageError } from '../ui/action.ts';
 import { positiveSize } from '../ui/arguments.ts';
-import { clusterIn, inCluster } from '../ui/cluster.ts';
+import { clusterIn, inCluster, type Membership, onCluster } from '../ui/cluster.ts';
+import { drainedMachinesText, machinesOn } from '../ui/ecs/drain.ts';
 import { expectedWait } from '../ui/expected-wait.ts';
 import { describeRequests, forecastTable, fuxiMasterOf, groupTable, nodeTable, onFuxi } from '../ui/fuxi.ts';
 import { readJobDocument } from '../ui/job-document.ts';
@@ -32,19 +33,24 @@ export function register(program: Command): void {
   verb(
     fuxi,
     'drain <node>',
-    'start no new work on a node, for example before maintenance; what runs there may end',
+    'start no new work on a node, for example before maintenance; what runs there may end, and virtual machines move away',
     'feitian fuxi drain node-2 --reason "new disk"',
   )
     .option('--reason <text>', 'shown where jobs wait', 'maintenance')
     .run(
-      onFuxi,
-      async (master, node: string, { reason }: VerbOptions & { reason: string }) => {
+      onCluster,
+      async (member: Membership, node: string, { reason }: VerbOptions & { reason: string }) => {
+        const master = fuxiMasterOf(member);
         const found = (await master.nodes({})).nodes.find(({ id }) => id === node);
         if (!found) throw new Error(`there is no node ${node}; see: feitian fuxi nodes`);
         await master.drain({ node, reason });
-        return { node, containers: found.containers };
+        return { node, containers: found.containers, machines: await machinesOn(member, node) };
       },
-      ({ node, containers }) => `${node} gets no new work; containers that still run there: ${containers} (see: feitian fuxi nodes)`,
+      ({ node, containers, machines }) =>
+        [
+          `${node} gets no new work; containers that still run there: ${containers} (see: feitian fuxi nodes)`,
+          ...drainedMachinesText(machines),
+        ].join('\n'),
     );
   verb(fuxi, 'undrain <node>', 'let a drained node get new work again', 'feitian fuxi undrain node-2').run(
     onFuxi,

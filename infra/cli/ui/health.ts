@@ -13,6 +13,7 @@ import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
 import { jobSchedules, lastRunMs, timesWithoutRun } from '../../temporal/job-schedules.ts';
 import { runStatus } from '../../temporal/running-workflows.ts';
 import { inCluster, type Membership } from './cluster.ts';
+import { allStatuses as machineStatuses } from './ecs/status.ts';
 import { fuxiMasterOf } from './fuxi.ts';
 import { findMissingServices } from './missing-services.ts';
 import { panguMasterOf } from './pangu-master.ts';
@@ -55,6 +56,7 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
       services: ofMissing,
       'alerts and jobs': ofWork,
       databases: ofDatabases,
+      machines: ofMachines,
     };
     return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
   };
@@ -143,6 +145,12 @@ async function ofReplicas(member: Membership): Promise<HealthProblem[]> {
     ...(lost.length > 0 ? [see(`${quantity(lost.length, 'chunk')} became unreadable within the last day`, 'fs fsck')] : []),
     ...(chunks > 0 ? [see(`replicas are missing of ${quantity(chunks, 'chunk')}, which Pangu is copying`, 'fs ledger --since 1h')] : []),
   ];
+}
+
+async function ofMachines(member: Membership): Promise<HealthProblem[]> {
+  return (await machineStatuses(member)).flatMap(({ name, problems }) =>
+    problems.map((problem) => see(`the machine ${name}: ${problem}`, `ecs status ${name}`)),
+  );
 }
 
 async function ofNodes(member: Membership): Promise<HealthProblem[]> {

@@ -14,6 +14,8 @@ export interface ClusterFacts {
   replicasMaxPath?: string | undefined;
   /** Their files are only on their nodes. */
   databases?: readonly { name: string; nodes: readonly string[] }[];
+  /** Ending their keepers would shut them down. */
+  machines?: readonly { name: string; node?: string | undefined }[];
 }
 
 export function expandProblems({ nodes }: Expand, { members, servers }: ClusterFacts): Problem[] {
@@ -42,6 +44,8 @@ export function shrinkProblems({ nodes }: Shrink, facts: ClusterFacts, holder?: 
         path: `nodes[${i}]`,
         message: `${id} has an instance of the database ${name}; move it first: feitian rds set ${name} --leave ${id}`,
       });
+    for (const { name } of (facts.machines ?? []).filter(({ node }) => node === id))
+      problems.push({ path: `nodes[${i}]`, message: `${id} runs the machine ${name}; move it first: feitian ecs migrate ${name}` });
   });
   const left = servers.filter(({ node, up, draining }) => up && !draining && !nodes.includes(node)).length;
   if (left < 1) problems.push({ path: 'nodes', message: 'no node that is up would be left' });

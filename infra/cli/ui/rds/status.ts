@@ -1,20 +1,15 @@
 /** What `feitian rds ls`, `rds status` and `health` know and show of databases. */
-import type { Client } from '@temporalio/client';
-import { hasCode } from '../../../../services/base/errors.ts';
 import { Routes } from '../../../../services/dayu/client.ts';
 import { Keepers, Records } from '../../../../services/rds/client.ts';
 import { applicationOf, type Database, lockPath, REMOVED_KEEP_MS } from '../../../../services/rds/contract.ts';
 import { type Finding, findingsOf } from '../../../../services/rds/core/findings.ts';
 import { primaryOf } from '../../../../services/rds/core/goals.ts';
 import type { DatabaseInstance } from '../../../../services/rds/keeper-contract.ts';
-import type { DatabaseProgress } from '../../../../services/rds/work-contract.ts';
-import { isRunning } from '../../../temporal/running-workflows.ts';
 import type { Membership } from '../cluster.ts';
-import { queryProgress } from '../follow-workflow.ts';
 import { shownLines } from '../shown.ts';
 import { renderTable, right } from '../table.ts';
-import { withTemporal } from '../temporal.ts';
 import { formatBytes, formatTime } from '../units.ts';
+import { workflowAtWork } from '../workflow-at-work.ts';
 
 export interface DatabaseStatus {
   name: string;
@@ -36,7 +31,7 @@ export async function statusOf(member: Membership, database: Database, dir: stri
   const { name, port, readPort } = database;
   const [instances, work, ports] = await Promise.all([
     new Keepers(member).instances(database),
-    workOf(member, name, dir),
+    workflowAtWork(member, lockPath(name), dir),
     portProblems(member, database),
   ]);
   const problems = [...ports, ...findingsOf(database, instances, work !== undefined)];
@@ -59,18 +54,6 @@ async function portProblems({ nuwa }: Membership, { name, state }: Database): Pr
     problem: `the router on ${host} cannot open port ${port}: ${reason}`,
     advice: 'end the program that has this port',
   }));
-}
-
-async function workOf({ nuwa }: Membership, name: string, dir: string): Promise<DatabaseStatus['work']> {
-  const lock = await nuwa.get(lockPath(name)).catch((error) => {
-    if (!hasCode(error, 'NoNode')) throw error;
-  });
-  if (!lock) return undefined;
-  const { workflowId, runId } = JSON.parse(Buffer.from(lock.value).toString()) as { workflowId: string; runId: string };
-  return await withTemporal(dir, async (client: Client) => {
-    if (!(await isRunning(client, workflowId, runId))) return undefined;
-    return { workflowId, step: (await queryProgress<DatabaseProgress>(client.workflow.getHandle(workflowId, runId)))?.steps.at(-1) };
-  });
 }
 
 export function listText(databases: readonly DatabaseStatus[]): string {

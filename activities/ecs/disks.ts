@@ -1,0 +1,89 @@
+/** The files of machines in Pangu. */
+import { hasCode, unless } from '../../services/base/errors.ts';
+import { Keepers, layoutOf, listImages, Machines } from '../../services/ecs/client.ts';
+import { diskPath, EcsError, imagePath, type Machine, snapshotPath } from '../../services/ecs/contract.ts';
+import type { DiskLayout } from '../../services/ecs/core/disk-layout.ts';
+import type { Create } from '../../services/ecs/work-contract.ts';
+import { beating } from '../beating.ts';
+import type { EcsServices } from './services.ts';
+
+/** What a disk is cloned from: a closed file, or the disk of a machine. */
+export type DiskSource = { path: string } | { machine: string };
+
+export interface Origin extends DiskLayout {
+  /** For people. */
+  name: string;
+  source: DiskSource;
+  bytes: number;
+  /** The machine that it belongs to. */
+  machine?: Machine;
+}
+
+const CLONE_MS_MAX = 15 * 60_000;
+/** A keeper that has failed leaves the disk open for some seconds. */
+const BUSY = { pauseMs: 500, triesMax: 60 };
+
+export function createDiskActivities(services: EcsServices) {
+  const { pangu } = services;
+  const machines = new Machines(services.nuwa);
+
+  const cloneOnce = async (source: DiskSource, to: string): Promise<string | null> => {
+    if ('path' in source) return await pangu.clone(source.path, to, { parents: true }).then(() => null);
+    const machine = await machines.get(source.machine);
+    const keeper = await new Keepers(services).of(machine);
+    const cloned = await keeper?.cloneDisk({ machine: machine.name, to }, { timeoutMs: CLONE_MS_MAX }).catch(unless('NotPossible'));
+    return cloned ? (cloned.problem ?? null) : await cloneOnce({ path: diskPath(machine) }, to);
+  };
+
+  return {
+    /** Failures: UnknownImage, UnknownMachine, UnknownSnapshot, BadImage, NotPossible. */
+    async findMachineOrigin({ image, from }: Pick<Create, 'image' | 'from'>): Promise<Origin> {
+      if (!from) {
+        const path = imagePath(image!);
+        const layout = await layoutOf(pangu, path).catch(unless('ENOENT'));
+        if (layout) return { ...layout, name: image!, source: { path } };
+        const known = (await listImages(pangu)).map(({ name }) => name).join(', ');
+        const advice = known ? `the images are ${known}` : 'make one with: feitian ecs image build debian';
+        throw new EcsError('UnknownImage', `there is no image ${image}; ${advice}`);
+      }
+      const machine = await machines.get(from.machine);
+      if (machine.phase) throw new EcsError('NotPossible', `${machine.name} is being made or removed`);
+      const { snapshot } = from;
+      // A clone has the kind of its source, so the layout of a disk that is in use need not be read.
+      const layout = machine.engine === 'container' ? { isBootable: false, root: { offset: 0, bytes: 0 } } : { isBootable: true };
+      if (snapshot === undefined)
+        return { ...layout, name: machine.name, source: { machine: machine.name }, bytes: machine.diskBytes, machine };
+      const found = machine.snapshots.find(({ name }) => name === snapshot);
+      if (!found)
+        throw new EcsError('UnknownSnapshot', `${machine.name} has no snapshot ${snapshot}; see: feitian ecs status ${machine.name}`);
+      return {
+        ...layout,
+        name: `${machine.name}@${snapshot}`,
+        source: { path: snapshotPath(machine, snapshot) },
+        bytes: found.bytes,
+        machine,
+      };
+    },
+
+    /** Does nothing if `to` exists. @returns why a running guest could not sync first. Failures: NotPossible. */
+    cloneMachineDisk: ({ source, to, bytesMax }: { source: DiskSource; to: string; bytesMax: number }): Promise<string | null> =>
+      beating(async ({ sleep }) => {
+        for (let tries = 1; ; tries++) {
+          try {
+            const unsynced = (await cloneOnce(source, to).catch(unless('EEXIST'))) ?? null;
+            if ((await pangu.stat(to)).size > bytesMax)
+              throw new EcsError('NotPossible', 'the disk has grown while it was cloned; try again');
+            return unsynced;
+          } catch (error) {
+            if (hasCode(error, 'EBUSY') && tries < BUSY.triesMax) await sleep(BUSY.pauseMs);
+            else if (hasCode(error, 'EBUSY', 'ENOENT', 'EDQUOT', 'ENOSPC'))
+              throw new EcsError('NotPossible', `the disk was not cloned: ${error.message}`);
+            else throw error;
+          }
+        }
+      }),
+
+    removeMachineFile: ({ path, skipTrash }: { path: string; skipTrash: boolean }): Promise<void> =>
+      pangu.rm(path, { force: true, skipTrash }),
+  };
+}

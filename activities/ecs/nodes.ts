@@ -1,0 +1,84 @@
+/** Where a machine runs: its nodes, and its service in Dayu. */
+import { unless } from '../../services/base/errors.ts';
+import { packDescriptor, Routes, uploadPackage } from '../../services/dayu/client.ts';
+import { careFacts, Keepers, Machines } from '../../services/ecs/client.ts';
+import { applicationOf, type Machine } from '../../services/ecs/contract.ts';
+import type { CareFacts } from '../../services/ecs/core/care.ts';
+import type { Candidate, Wanted } from '../../services/ecs/core/placement.ts';
+import { descriptorOf, KEEPER_ROLE, OVERHEAD_MIB, routesOf } from '../../services/ecs/core/service.ts';
+import type { KeeperStatus } from '../../services/ecs/keeper-contract.ts';
+import type { Holder } from '../run-lock.ts';
+import type { EcsServices } from './services.ts';
+
+export interface MachineFacts extends CareFacts {
+  /** Nodes on which Dayu runs its service. */
+  placed: string[];
+  /** Of the keeper on its node, if that answers. */
+  status?: KeeperStatus | undefined;
+  /** What the routers say about ports of the machine that they can't open. */
+  closedPorts: string[];
+}
+
+export interface RoomRequest extends Pick<Wanted, 'count' | 'cpu' | 'memoryMiB'> {
+  /** The machine that is placed anew, if it exists. What it takes of its node counts as free. */
+  machine?: Machine | undefined;
+}
+
+export function createNodeActivities(services: EcsServices) {
+  const { nuwa, pangu, dayuMaster, fuxiMaster } = services;
+  const applicationIfAny = (name: string) =>
+    dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));
+  return {
+    async findMachineRoom({ count, cpu, memoryMiB, machine }: RoomRequest): Promise<{ nodes: Candidate[]; siblings: Wanted['siblings'] }> {
+      const [{ nodes }, all] = await Promise.all([fuxiMaster.nodes({}), machine?.group ? new Machines(nuwa).list() : []]);
+      const own = machine && { counts: { [KEEPER_ROLE]: 1 }, cpu: machine.cpu, memoryMiB: machine.memoryMiB + OVERHEAD_MIB };
+      // Asking for more than is needed shows every node that has room.
+      const { nodes: room } = await fuxiMaster.placeServices({
+        roles: [{ name: KEEPER_ROLE, count: count * nodes.length, cpu, memoryMiB: memoryMiB + OVERHEAD_MIB, onePerNode: count === 1 }],
+        present: own && machine.node ? { [machine.node]: own } : {},
+      });
+      const siblings = all.filter(({ id, group }) => id !== machine?.id && group === machine?.group);
+      return {
+        nodes: nodes.map(({ id, rack, services, problem }) => ({
+          ...{ id, rack, problem },
+          ...{ room: room[id]?.[KEEPER_ROLE] ?? 0, usedMiB: services?.memoryMiB ?? 0 },
+        })),
+        siblings: siblings.flatMap(({ node }) => nodes.filter(({ id }) => id === node).map(({ id, rack }) => ({ node: id, rack }))),
+      };
+    },
+
+    async lookAtMachine(machine: Machine): Promise<MachineFacts> {
+      const [factsOf, application, status] = await Promise.all([
+        careFacts(services),
+        applicationIfAny(machine.name),
+        new Keepers(services).status(machine),
+      ]);
+      return {
+        ...factsOf(machine),
+        placed: application?.placements.map(({ node }) => node) ?? [],
+        status,
+        closedPorts: (application?.closedPorts ?? []).map(
+          ({ host, port, reason }) => `the router on ${host} cannot open port ${port} (${reason})`,
+        ),
+      };
+    },
+
+    /** Registers the release for the present size, and opens the ports of the routers. @returns its version */
+    async registerMachine(machine: Machine): Promise<string> {
+      const descriptor = descriptorOf(machine);
+      if (!(await applicationIfAny(machine.name))?.releases.some(({ version }) => version === descriptor.version)) {
+        const packed = await packDescriptor(descriptor);
+        await uploadPackage(pangu, packed);
+        await dayuMaster.registerRelease({ descriptor, digest: packed.digest, bytes: packed.bytes });
+      }
+      await new Routes(nuwa).setPorts(descriptor.name, routesOf(machine));
+      return descriptor.version;
+    },
+
+    /** Dayu forgets the keeper on a node. A node that is down ends it when it is back. */
+    async releaseMachineNode({ name, node, holder }: { name: string; node: string; holder: Holder }): Promise<void> {
+      const application = applicationOf(name);
+      if (await applicationIfAny(name)) await dayuMaster.place({ ...holder, application, node, configuration: 0, why: holder.workflowId });
+    },
+  };
+}

@@ -1,0 +1,84 @@
+/** The lock of a machine, and its record from the beginning to the end. */
+import { unless } from '../../services/base/errors.ts';
+import { Routes } from '../../services/dayu/client.ts';
+import { Machines } from '../../services/ecs/client.ts';
+import { applicationOf, directoryOf, EcsError, lockPath, type Machine, type Named, SSH_PORT } from '../../services/ecs/contract.ts';
+import { freeAddress } from '../../services/ecs/core/addresses.ts';
+import { isCalled, withoutNames } from '../../services/ecs/core/rules.ts';
+import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
+import { RouterPorts } from './router-ports.ts';
+import type { EcsServices } from './services.ts';
+
+/** A new machine, without what depends on the others. */
+export type Draft = Omit<Machine, 'revision' | 'address' | 'ports' | 'reaches' | 'phase' | 'wanted' | 'snapshots' | 'createdAtMs'>;
+/** Null removes a field. */
+export type MachineChange = { [Field in keyof Machine]?: Machine[Field] | null };
+
+export function createRecordActivities(services: EcsServices) {
+  const { nuwa, pangu } = services;
+  const machines = new Machines(nuwa);
+  const withoutNulls = (change: MachineChange): Partial<Machine> =>
+    Object.fromEntries(Object.entries(change).map(([field, value]) => [field, value ?? undefined]));
+  return {
+    /** @returns the records of those that exist. Failures: MachineBusy. */
+    async lockMachines({ names, holder }: { names: string[]; holder: Holder }): Promise<Machine[]> {
+      for (const name of names) {
+        const other = await takeRunLock(services, lockPath(name), holder);
+        if (other) throw new EcsError('MachineBusy', `the workflow ${other.workflowId} is changing ${name}; wait until it has ended`);
+      }
+      return (await Promise.all(names.map((name) => machines.find(name)))).filter((each) => each !== undefined);
+    },
+
+    async unlockMachines({ names, holder }: { names: string[]; holder: Holder }): Promise<void> {
+      await Promise.all(names.map((name) => releaseRunLock(services, lockPath(name), holder)));
+    },
+
+    /** All or none. Failures: MachineExists, QuotaExceeded, NoRoom. */
+    async addMachines({ drafts }: { drafts: Draft[] }): Promise<Machine[]> {
+      await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, name)));
+      return await machines.admit(async (all) => {
+        const earlier = all.filter(({ id }) => drafts.some((draft) => draft.id === id));
+        if (earlier.length > 0) return drafts.map(({ id }) => earlier.find((each) => each.id === id)!);
+        const taken = drafts.flatMap(({ name, group }) => [name, group ?? name]).find((name) => all.some((each) => isCalled(each, name)));
+        if (taken) throw new EcsError('MachineExists', `there is a machine or a group ${taken} already; choose another name`);
+        const [ports, addresses] = [await RouterPorts.read(services, all), new Set(all.map(({ address }) => address))];
+        const added: Machine[] = [];
+        for (const draft of drafts) {
+          const address = freeAddress(addresses);
+          addresses.add(address);
+          const ssh = { port: SSH_PORT, from: [], routerPort: await ports.take(draft) };
+          const state = { revision: 0, phase: 'creating', wanted: 'running', createdAtMs: Date.now() } as const;
+          added.push({ ...draft, ...state, address, ports: [ssh], reaches: [], snapshots: [] });
+        }
+        return added;
+      });
+    },
+
+    changeMachine: ({ machine, change }: { machine: Named; change: MachineChange }): Promise<Machine> =>
+      machines.update(machine, () => withoutNulls(change)),
+
+    /** For changes that take quota. Failures: QuotaExceeded. */
+    async enlargeMachine({ machine, change }: { machine: Named; change: Partial<Machine> }): Promise<Machine> {
+      return (await machines.admit((all) => [{ ...all.find(({ id }) => id === machine.id)!, ...change }]))[0]!;
+    },
+
+    /** After its keepers are gone. `keepsDisks`: in the trash. @returns how long the trash keeps them */
+    async endMachine({ machine, keepsDisks }: { machine: Machine; keepsDisks: boolean }): Promise<number> {
+      await new Routes(nuwa).setPorts(applicationOf(machine.name), {});
+      await pangu.rm(directoryOf(machine), { recursive: true, force: true, skipTrash: !keepsDisks });
+      const others = (await machines.list()).filter(({ id }) => id !== machine.id);
+      const gone = [machine.name, machine.group ?? machine.name].filter((name) => !others.some((each) => isCalled(each, name)));
+      for (const other of others.filter(({ ports }) => ports.some(({ from }) => from.some((name) => gone.includes(name)))))
+        await machines.update(other, ({ ports }) => ({ ports: withoutNames(ports, gone) })).catch(unless('UnknownMachine'));
+      await machines.remove(machine);
+      return keepsDisks ? await pangu.trashRetentionMs() : 0;
+    },
+  };
+}
+
+async function assertNoOtherService({ dayuMaster }: EcsServices, name: string): Promise<void> {
+  const application = applicationOf(name);
+  const found = await dayuMaster.application({ application }).catch(unless('UnknownApplication'));
+  if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))
+    throw new EcsError('MachineExists', `the machine would be the service ${application}, which is another one; choose another name`);
+}

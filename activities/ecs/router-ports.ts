@@ -1,0 +1,35 @@
+import { isPortFree } from '../../services/base/listen-at.ts';
+import { EcsError, type Machine, type Named } from '../../services/ecs/contract.ts';
+import { candidatePorts, routesOf } from '../../services/ecs/core/service.ts';
+import type { EcsServices } from './services.ts';
+
+/** The TCP ports of the routers, and where they lead. Routers on other computers say later if they can't open one. */
+export class RouterPorts {
+  readonly #used: Map<number, string>;
+
+  private constructor(used: Map<number, string>) {
+    this.#used = used;
+  }
+
+  static async read({ dayuMaster }: EcsServices, machines: readonly Machine[]): Promise<RouterPorts> {
+    const { applications } = await dayuMaster.applications({});
+    const owners = [
+      ...applications.map(({ application, routerPorts = {} }) => ({ name: application, ports: routerPorts })),
+      ...machines.map((machine) => ({ name: machine.name, ports: routesOf(machine) })),
+    ];
+    return new RouterPorts(new Map(owners.flatMap(({ name, ports }) => Object.values(ports).map((port) => [port, name] as const))));
+  }
+
+  /** Errors: NoRoom. */
+  async take({ name, id }: Named, wanted?: number): Promise<number> {
+    if (wanted !== undefined && this.#used.has(wanted))
+      throw new EcsError('NoRoom', `port ${wanted} of the router leads to ${this.#used.get(wanted)}; choose another one`);
+    if (wanted !== undefined) return wanted;
+    for (const port of candidatePorts(id)) {
+      if (this.#used.has(port) || !(await isPortFree(port))) continue;
+      this.#used.set(port, name);
+      return port;
+    }
+    throw new EcsError('NoRoom', 'no port of the router is free');
+  }
+}

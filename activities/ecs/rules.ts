@@ -1,0 +1,46 @@
+import { Routes } from '../../services/dayu/client.ts';
+import { Keepers, Machines } from '../../services/ecs/client.ts';
+import { applicationOf, EcsError, type Machine, OUTSIDE } from '../../services/ecs/contract.ts';
+import { isCalled, linkName, mayReach, withRule } from '../../services/ecs/core/rules.ts';
+import { routeOf, routesOf } from '../../services/ecs/core/service.ts';
+import type { Rule } from '../../services/ecs/work-contract.ts';
+import { beating } from '../beating.ts';
+import { RouterPorts } from './router-ports.ts';
+import type { EcsServices } from './services.ts';
+
+const LOOK_MS = 50;
+const APPLY_MS_MAX = 10_000;
+
+/** @returns the record, and the machines that have not confirmed the rule. Failures: UnknownMachine, NoRoom, NotPossible. */
+export function createChangeMachineRule(services: EcsServices) {
+  const machines = new Machines(services.nuwa);
+  return async function changeMachineRule(rule: Rule): Promise<{ machine: Machine; silent: string[] }> {
+    const { allow, port, from } = rule;
+    let sources: Machine[] = [];
+    const [machine] = (await machines.admit(async (all) => {
+      const own = all.find(({ name }) => name === rule.machine)!;
+      sources = all.filter((each) => from !== undefined && isCalled(each, from));
+      if (allow && from !== undefined && from !== OUTSIDE && sources.length === 0)
+        throw new EcsError('UnknownMachine', `there is no machine or group ${from}; see: feitian ecs ls`);
+      let routerPort = routesOf(own)[routeOf(port)];
+      if (allow && from === OUTSIDE && (routerPort === undefined || (rule.routerPort ?? routerPort) !== routerPort))
+        routerPort = await (await RouterPorts.read(services, all)).take(own, rule.routerPort);
+      return [{ ...own, ...withRule(own, { ...rule, routerPort }) }];
+    })) as [Machine];
+    await new Routes(services.nuwa).setPorts(applicationOf(machine.name), routesOf(machine));
+
+    const hasApplied = async (each: Machine): Promise<boolean> => {
+      const status = await new Keepers(services).status(each);
+      if (each === machine) return (status?.revision ?? 0) >= machine.revision;
+      return status?.links.includes(linkName({ to: machine, port })) === mayReach(each, machine, port);
+    };
+    return await beating(async ({ sleep }) => {
+      let waiting = [machine, ...sources.filter(({ id }) => id !== machine.id)].filter(({ node }) => node !== undefined);
+      for (const untilMs = performance.now() + APPLY_MS_MAX; waiting.length > 0 && performance.now() < untilMs; await sleep(LOOK_MS)) {
+        const applied = await Promise.all(waiting.map(hasApplied));
+        waiting = waiting.filter((_, i) => !applied[i]);
+      }
+      return { machine, silent: waiting.map(({ name }) => name) };
+    });
+  };
+}

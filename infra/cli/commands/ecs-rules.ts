@@ -1,0 +1,38 @@
+import type { Command } from 'commander';
+import { OUTSIDE } from '../../../services/ecs/contract.ts';
+import { type MachineResult, ruleSchema } from '../../../services/ecs/work-contract.ts';
+import { UsageError } from '../ui/action.ts';
+import { wholeNumber } from '../ui/arguments.ts';
+import { forEachCalled, runWork, summariesOf } from '../ui/ecs/work.ts';
+import { type VerbOptions, verb } from '../ui/verb.ts';
+
+type RuleOptions = VerbOptions & { routerPort?: number };
+
+/** `feitian ecs allow` and `deny`: who may reach which port. */
+export function registerRules(ecs: Command): void {
+  verb(
+    ecs,
+    'allow <from> <to:port>',
+    `open a TCP port of a machine or group to another one, or to "${OUTSIDE}" at the router; or let a machine reach a private address`,
+    'feitian ecs allow web db:5432',
+    `feitian ecs allow ${OUTSIDE} dev:80 --router-port 8080`,
+    'feitian ecs allow dev 192.168.1.0/24:443',
+  )
+    .option('--router-port <port>', `for "${OUTSIDE}": the port of the router (default: a free one)`, wholeNumber)
+    .answer((from: string, to: string, options: RuleOptions) => change(true, from, to, options), summariesOf);
+
+  verb(ecs, 'deny <from> <to:port>', 'end a rule of "allow", and its connections', 'feitian ecs deny web db:5432').answer(
+    (from: string, to: string, options: RuleOptions) => change(false, from, to, options),
+    summariesOf,
+  );
+}
+
+function change(allow: boolean, from: string, target: string, { dir, routerPort }: RuleOptions): Promise<MachineResult[] | undefined> {
+  const [, to, digits] = /^(.+):(\d+)$/.exec(target) ?? [];
+  if (to === undefined) throw new UsageError(`"${target}" has no port; write it as NAME:PORT, such as db:5432`);
+  const rule = { allow, port: Number(digits), routerPort };
+  // Names begin with a letter.
+  const [own, other] = /^\d/.test(to) ? [from, { to }] : [to, { from }];
+  if (own === OUTSIDE) throw new UsageError(`"${OUTSIDE}" can only reach machines. Machines reach public addresses without a rule`);
+  return forEachCalled(dir, own, (machine) => runWork(dir, 'ecsRule', ruleSchema, { machine, ...rule, ...other }));
+}

@@ -1,0 +1,7 @@
+/** Machines for activities and the command line: their records, keepers, keys and images. */
+export { careFacts } from './care-facts.ts';
+export { layoutOf, listImages } from './images.ts';
+export { callStream } from './join-stream.ts';
+export { type KeeperClient, Keepers } from './keepers.ts';
+export { Machines } from './records.ts';
+export { readKeys, sshOptions } from './ssh.ts';

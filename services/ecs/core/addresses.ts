@@ -1,0 +1,31 @@
+/** Each machine has a network of four addresses in 10.99.0.0/16: the second is its gateway, the third its own. */
+import { EcsError } from '../contract.ts';
+
+export const MACHINE_NETWORK = '10.99.0.0/16';
+export const PREFIX_LENGTH = 30;
+const MACHINES_MAX = 16_384;
+
+/** Fixed by slirp4netns. `node` stands for 127.0.0.1 of the node, and `sandbox` is where forwarded connections arrive. */
+export const SLIRP = { node: '10.0.2.2', dns: '10.0.2.3', sandbox: '10.0.2.100' } as const;
+/** Every guest is alone on its link, so all have the same one. A clone then finds the device that its source has set up. */
+export const GUEST_MAC = '52:54:00:99:00:02';
+/** The same on every node, so that a guest which has moved still reaches its gateway. */
+export const GATEWAY_MAC = '52:54:00:99:00:01';
+
+/** Errors: NoRoom. */
+export function freeAddress(taken: ReadonlySet<string>): string {
+  for (let i = 0; i < MACHINES_MAX; i++) {
+    const address = `10.99.${i >> 6}.${(i % 64) * 4 + 2}`;
+    if (!taken.has(address)) return address;
+  }
+  throw new EcsError('NoRoom', `a cluster can have ${MACHINES_MAX} machines`);
+}
+
+export const gatewayOf = (address: string): string => address.replace(/\d+$/, (last) => String(Number(last) - 1));
+
+const BYTE = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+const NETWORK = new RegExp(`^${BYTE}(\\.${BYTE}){3}(/(3[0-2]|[12]?\\d))?$`);
+
+/** An IPv4 address, or a range such as `10.1.0.0/16`. */
+export const isNetwork = (text: string): boolean => NETWORK.test(text);
+export const isLoopback = (network: string): boolean => network.startsWith('127.');

@@ -1,0 +1,65 @@
+/**
+ * The nftables rules in the network namespace of one machine. The guest is behind the bridge `guest`, and the world behind `world`, a device of slirp4netns.
+ *
+ * The guest may open connections to public addresses, and to what rules allow. Its packets are checked one by one, so a rule that ends also ends its connections.
+ */
+import type { Machine } from '../contract.ts';
+import { isLoopback, SLIRP } from './addresses.ts';
+
+/** Private, shared, link-local (with the metadata services of clouds), multicast and reserved addresses. */
+const CLOSED = [
+  '0.0.0.0/8',
+  '10.0.0.0/8',
+  '100.64.0.0/10',
+  '127.0.0.0/8',
+  '169.254.0.0/16',
+  '172.16.0.0/12',
+  '192.168.0.0/16',
+  '224.0.0.0/3',
+];
+
+export interface FirewallFacts extends Pick<Machine, 'address' | 'reaches'> {
+  /** IPv4 addresses of the cluster's computers. */
+  hosts: readonly string[];
+  /** Ports of other machines, each with the port on 127.0.0.1 at which the keeper takes their connections. */
+  links: readonly { address: string; port: number; keeperPort: number }[];
+}
+
+/** Replaces all rules in one step. */
+export function firewallOf({ address, reaches, hosts, links }: FirewallFacts): string {
+  const lines = (each: readonly string[]): string => each.join('\n    ');
+  return `flush ruleset
+table inet machine {
+  chain prerouting {
+    type nat hook prerouting priority -100;
+    iifname "world" meta l4proto tcp dnat ip to ${address}
+    ${lines(links.map((link) => `ip daddr ${link.address} tcp dport ${link.port} dnat ip to ${SLIRP.node}:${link.keeperPort}`))}
+  }
+  chain forward {
+    type filter hook forward priority 0; policy drop;
+    meta nfproto ipv6 drop
+    iifname "world" accept
+    ct direction reply accept
+    ip daddr ${SLIRP.dns} meta l4proto { tcp, udp } th dport 53 accept
+    ${lines(links.map(({ keeperPort }) => `ct status dnat ip daddr ${SLIRP.node} tcp dport ${keeperPort} accept`))}
+    ${lines(reaches.filter(({ network }) => isLoopback(network)).map(({ port }) => `ip daddr ${SLIRP.node} tcp dport ${port} accept`))}
+    ip daddr { 10.0.2.0/24, 127.0.0.0/8, 0.0.0.0/8 } jump refuse
+    ${lines(reaches.map(({ network, port }) => `ip daddr ${network} tcp dport ${port} accept`))}
+    ${lines([...CLOSED, ...hosts].map((network) => `ip daddr ${network} jump refuse`))}
+    accept
+  }
+  chain refuse {
+    meta l4proto tcp reject with tcp reset
+    reject
+  }
+  chain output {
+    type filter hook output priority 0;
+    oifname "world" ct state != related drop
+  }
+  chain postrouting {
+    type nat hook postrouting priority 100;
+    oifname "world" masquerade
+  }
+}
+`;
+}

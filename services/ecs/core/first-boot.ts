@@ -1,0 +1,80 @@
+/** What a guest gets when it first boots as a new machine, also as a clone: its name, its network and its keys. */
+import { shellWords } from '../../base/shell-words.ts';
+import type { Machine } from '../contract.ts';
+import { GUEST_MAC, gatewayOf, PREFIX_LENGTH, SLIRP } from './addresses.ts';
+
+/** In the formats of OpenSSH. */
+export interface KeyPair {
+  private: string;
+  public: string;
+}
+
+/** `host` proves who the guest is. With `login`, the keeper and `ecs ssh` log in as root. */
+export interface MachineKeys {
+  host: KeyPair;
+  login: KeyPair;
+}
+
+/** The comment of login keys. A first boot removes those of earlier machines by it. */
+export const LOGIN_KEY_COMMENT = 'feitian-machine';
+const FORGET_LOGINS = `[ ! -e /root/.ssh/authorized_keys ] || sed -i '/ ${LOGIN_KEY_COMMENT}$/d' /root/.ssh/authorized_keys`;
+
+type Facts = Pick<Machine, 'name' | 'id' | 'address' | 'keys'>;
+
+/** The files of a seed disk for cloud-init (NoCloud), by name. JSON is YAML. */
+export function seedOf({ name, id, address, keys }: Facts, { host, login }: MachineKeys): Record<string, string> {
+  const config = {
+    disable_root: false,
+    users: [{ name: 'root', ssh_authorized_keys: [login.public, ...keys] }],
+    ssh_keys: { ed25519_private: host.private, ed25519_public: host.public },
+    ssh_genkeytypes: [],
+    manage_etc_hosts: 'localhost',
+    bootcmd: [['cloud-init-per', 'instance', 'forget-logins', 'sh', '-c', FORGET_LOGINS]],
+  };
+  const device = {
+    match: { macaddress: GUEST_MAC },
+    'set-name': 'eth0',
+    addresses: [`${address}/${PREFIX_LENGTH}`],
+    gateway4: gatewayOf(address),
+    nameservers: { addresses: [SLIRP.dns] },
+  };
+  return {
+    'meta-data': JSON.stringify({ 'instance-id': id, 'local-hostname': name }),
+    'user-data': `#cloud-config\n${JSON.stringify(config)}\n`,
+    'network-config': JSON.stringify({ version: 2, ethernets: { eth0: device } }),
+  };
+}
+
+/** The first process of a container prints this line. Its network device exists then. */
+export const CONTAINER_BEGINS = 'feitian: booting';
+
+/**
+ * The first process of a container. It does what cloud-init does for a virtual machine, which would take seconds and is in few container images. It runs
+ * inside, so links on the disk lead nowhere else.
+ */
+export function containerScriptOf({ name, id, keys }: Facts, { host, login }: MachineKeys): string {
+  const print = (...lines: string[]): string => shellWords(['printf', '%s\\n', ...lines]);
+  return `set -e
+echo ${CONTAINER_BEGINS}
+mkdir -p /run/systemd/network
+${print('[Match]', 'Name=host0', '[Link]', 'Unmanaged=yes')} >/run/systemd/network/00-feitian.network
+if [ "$(cat /etc/feitian-machine 2>/dev/null)" != ${id} ]; then
+  rm -f /etc/hostname /etc/machine-id /etc/resolv.conf /etc/ssh/ssh_host_*
+  ${print(name)} >/etc/hostname
+  ${print(id.repeat(3).slice(0, 32))} >/etc/machine-id
+  ${print(`nameserver ${SLIRP.dns}`)} >/etc/resolv.conf
+  grep -qsw localhost /etc/hosts || ${print('127.0.0.1 localhost')} >>/etc/hosts
+  sed -i '/^127\\.0\\.1\\.1/d' /etc/hosts
+  ${print(`127.0.1.1 ${name}`)} >>/etc/hosts
+  umask 077
+  mkdir -p /root/.ssh /etc/ssh
+  ${print(host.private.trim())} >/etc/ssh/ssh_host_ed25519_key
+  ${print(host.public)} >/etc/ssh/ssh_host_ed25519_key.pub
+  ${FORGET_LOGINS}
+  ${print('', login.public, ...keys)} >>/root/.ssh/authorized_keys
+  umask 022
+  ${print(id)} >/etc/feitian-machine
+fi
+exec /sbin/init cloud-init=disabled
+`;
+}

@@ -1,0 +1,88 @@
+/** Chooses the engine of machines, and their nodes. */
+import { formatBytes } from '../../base/units.ts';
+import { EcsError, ENGINES, type Engine, type Kind, kindOf, MIB } from '../contract.ts';
+import type { NodeAbilities } from '../keeper-contract.ts';
+import { OVERHEAD_MIB } from './service.ts';
+
+export interface Candidate {
+  id: string;
+  rack: string;
+  /** How many machines of the wanted size Fuxi can place there. */
+  room: number;
+  /** What services take of it. */
+  usedMiB: number;
+  /** Why it takes no new work. */
+  problem?: string | undefined;
+}
+export type ProbedNode = Candidate & NodeAbilities;
+
+export interface Wanted {
+  /** The best one first. */
+  engines: readonly Engine[];
+  count: number;
+  cpu: number;
+  memoryMiB: number;
+  /** For a live migration. */
+  model?: string | undefined;
+  /** Racks and nodes that have machines of the same group. */
+  siblings: readonly { node: string; rack: string }[];
+}
+
+/** The engines that can boot a disk. Errors: BadImage. */
+export function enginesFor(origin: string, disk: { isBootable: boolean; root?: unknown }, kind: Kind | undefined): Engine[] {
+  const kinds = [...(disk.isBootable ? ['vm'] : []), ...(disk.root ? ['container'] : [])];
+  if (kind && !kinds.includes(kind)) {
+    const why = kind === 'vm' ? 'has no boot loader, so it runs only as a container' : 'has no ext4 file system, so it runs only as a vm';
+    throw new EcsError('BadImage', `${origin} ${why}`);
+  }
+  return ENGINES.filter((engine) => (kind ? [kind] : kinds).includes(kindOf(engine)));
+}
+
+/** A machine keeps its kind. One that has had KVM never falls back to emulation, which is ten times slower. */
+export const enginesAfter = (engine: Engine): Engine[] => (engine === 'emulation' ? ['kvm', engine] : [engine]);
+
+const ENGINE_TEXT: Record<Engine, string> = { kvm: 'a vm with KVM', container: 'a container', emulation: 'a vm without KVM' };
+
+/**
+ * Takes the best engine that any node has, also if these nodes are full: lack of room is no reason for a slower machine. Then it takes the emptiest racks and
+ * nodes. Errors: ProgramMissing, NoRoom.
+ */
+export function place(nodes: readonly ProbedNode[], wanted: Wanted): { engine: Engine; nodes: string[] } {
+  const { engines, count, cpu, memoryMiB, model, siblings } = wanted;
+  if (nodes.length === 0) throw new EcsError('NoRoom', 'no node is up that it could go to; see: feitian fuxi nodes');
+  const engine = engines.find((each) => nodes.some(({ lacks }) => lacks[each] === undefined));
+  if (!engine) throw new EcsError('ProgramMissing', `no node can run it. ${whatIsMissing(nodes, engines)}`);
+  const able = nodes.filter(({ lacks, models }) => lacks[engine] === undefined && (model === undefined || models[engine] === model));
+  if (able.length === 0)
+    throw new EcsError('NoRoom', 'a running vm moves only to a node with the same QEMU and processor, and there is none');
+
+  const taken = [...siblings];
+  const chosen: string[] = [];
+  const inRack = ({ rack }: Candidate): number => taken.filter((each) => each.rack === rack).length;
+  const onNode = ({ id }: Candidate): number => taken.filter(({ node }) => node === id).length;
+  while (chosen.length < count) {
+    const [best] = able
+      .filter(({ id, room }) => chosen.filter((each) => each === id).length < room)
+      .sort((a, b) => inRack(a) - inRack(b) || onNode(a) - onNode(b) || a.usedMiB - b.usedMiB || (a.id < b.id ? -1 : 1));
+    if (!best) {
+      const size = `${cpu} cpu and ${formatBytes((memoryMiB + OVERHEAD_MIB) * MIB)} of memory`;
+      const found = count > 1 ? `there is room for ${chosen.length} of ${count} machines` : 'there is no room';
+      const where = able.map(({ id, problem }) => (problem ? `${id} (${problem})` : id)).join(', ');
+      throw new EcsError('NoRoom', `${found} with ${size} on ${where}; see: feitian fuxi nodes`);
+    }
+    chosen.push(best.id);
+    taken.push({ node: best.id, rack: best.rack });
+  }
+  return { engine, nodes: chosen };
+}
+
+/** One sentence for each engine. */
+export function whatIsMissing(nodes: readonly ProbedNode[], engines: readonly Engine[]): string {
+  const sentence = (engine: Engine): string => {
+    const reasons = [...new Set(nodes.map(({ lacks }) => lacks[engine]))];
+    const who = (reason: string | undefined): string[] => nodes.filter(({ lacks }) => lacks[engine] === reason).map(({ id }) => id);
+    const each = reasons.length === 1 ? reasons : reasons.map((reason) => `on ${who(reason).slice(0, 5).join(', ')}, ${reason}`);
+    return `For ${ENGINE_TEXT[engine]}: ${each.join('; ')}.`;
+  };
+  return engines.map(sentence).join(' ');
+}

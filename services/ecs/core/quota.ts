@@ -1,0 +1,42 @@
+import { formatBytes } from '../../base/units.ts';
+import { EcsError, type Machine, MIB, type Quota, type Quotas } from '../contract.ts';
+
+type Counted = Pick<Machine, 'quotaGroup' | 'cpu' | 'memoryMiB' | 'diskBytes' | 'snapshots'>;
+export type Use = Required<Quota>;
+
+export const RESOURCES = ['machines', 'cpu', 'memoryMiB', 'diskBytes'] as const;
+
+export const AMOUNT_TEXT: Record<keyof Use, (amount: number) => string> = {
+  machines: (count) => `${count} ${count === 1 ? 'machine' : 'machines'}`,
+  cpu: (cpu) => `${cpu} cpu`,
+  memoryMiB: (mib) => `${formatBytes(mib * MIB)} of memory`,
+  diskBytes: (bytes) => `${formatBytes(bytes)} of disks and snapshots`,
+};
+
+/** What the machines of a quota group and of its parts have. */
+export function useOf(group: string, all: readonly Counted[]): Use {
+  const machines = all.filter(({ quotaGroup }) => quotaGroup === group || quotaGroup.startsWith(`${group}/`));
+  const sum = (amount: (machine: Counted) => number): number => machines.reduce((total, machine) => total + amount(machine), 0);
+  return {
+    machines: machines.length,
+    cpu: Math.round(sum(({ cpu }) => cpu) * 1_000) / 1_000,
+    memoryMiB: sum(({ memoryMiB }) => memoryMiB),
+    diskBytes: sum(({ diskBytes, snapshots }) => snapshots.reduce((total, { bytes }) => total + bytes, diskBytes)),
+  };
+}
+
+/** Refuses only what grows, so a group that is past its quota can still shrink. Errors: QuotaExceeded. */
+export function assertQuotas(quotas: Quotas, before: readonly Counted[], after: readonly Counted[]): void {
+  for (const [group, quota] of Object.entries(quotas)) {
+    const [had, has] = [useOf(group, before), useOf(group, after)];
+    for (const resource of RESOURCES) {
+      const limit = quota[resource];
+      if (limit === undefined || has[resource] <= limit || has[resource] <= had[resource]) continue;
+      const text = AMOUNT_TEXT[resource];
+      throw new EcsError(
+        'QuotaExceeded',
+        `the quota group ${group} may have ${text(limit)}, and would have ${text(has[resource])}; see: feitian ecs quota`,
+      );
+    }
+  }
+}

@@ -1,0 +1,53 @@
+/** Who may reach which port. */
+import { EcsError, type Machine, OUTSIDE } from '../contract.ts';
+import type { Rule } from '../work-contract.ts';
+
+type Member = Pick<Machine, 'name' | 'group'>;
+type Rules = Pick<Machine, 'ports' | 'reaches'>;
+
+/** Whether a name stands for this machine, or for its group. */
+export const isCalled = (machine: Member, name: string): boolean => machine.name === name || machine.group === name;
+
+export const mayReach = (from: Member, { ports }: Pick<Machine, 'ports'>, port: number): boolean =>
+  ports.some((open) => open.port === port && open.from.some((name) => isCalled(from, name)));
+
+/** The ports of other machines that a machine may reach. */
+export function linksOf(from: Machine, all: readonly Machine[]): { to: Machine; port: number }[] {
+  return all
+    .filter(({ id }) => id !== from.id)
+    .flatMap((to) => to.ports.filter(({ port }) => mayReach(from, to, port)).map(({ port }) => ({ to, port })));
+}
+
+export const linkName = ({ to, port }: { to: Member; port: number }): string => `${to.name}:${port}`;
+
+export function hasRule({ ports, reaches }: Rules, { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>): boolean {
+  if (from === undefined) return reaches.some((each) => each.network === to && each.port === port);
+  const open = ports.find((each) => each.port === port);
+  return from === OUTSIDE ? open?.routerPort !== undefined : (open?.from.includes(from) ?? false);
+}
+
+const RULES_MAX = 100;
+
+/** For `outside`, `routerPort` must be chosen already. Errors: NotPossible. */
+export function withRule({ ports, reaches }: Rules, rule: Omit<Rule, 'machine' | 'user'>): Rules {
+  const { allow, port, from, to } = rule;
+  if (allow && !hasRule({ ports, reaches }, rule) && ports.length + reaches.length >= RULES_MAX)
+    throw new EcsError('NotPossible', `a machine can have rules for ${RULES_MAX} ports`);
+  if (from === undefined) {
+    const others = reaches.filter((each) => each.network !== to || each.port !== port);
+    return { ports, reaches: allow ? [...others, { network: to!, port }] : others };
+  }
+  const before = ports.find((each) => each.port === port) ?? { port, from: [] };
+  const after =
+    from === OUTSIDE
+      ? { ...before, routerPort: allow ? rule.routerPort : undefined }
+      : { ...before, from: [...before.from.filter((name) => name !== from), ...(allow ? [from] : [])] };
+  return { ports: [...ports.filter((each) => each !== before), after].filter(isOpen).sort((a, b) => a.port - b.port), reaches };
+}
+
+/** A later machine with the name of a removed one must not get its rights. */
+export function withoutNames(ports: Machine['ports'], names: readonly string[]): Machine['ports'] {
+  return ports.map((open) => ({ ...open, from: open.from.filter((name) => !names.includes(name)) })).filter(isOpen);
+}
+
+const isOpen = ({ from, routerPort }: Machine['ports'][number]): boolean => from.length > 0 || routerPort !== undefined;

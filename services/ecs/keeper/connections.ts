@@ -1,0 +1,117 @@
+/**
+ * Makes the rules of a machine true.
+ *
+ * - **From outside:** the keeper listens for each such port, and registers it for the routers.
+ * - **To other machines:** the firewall leads the guest to a port of its keeper, which calls the keeper of the other machine. That one checks the rule.
+ */
+import type { Socket } from 'node:net';
+import { joinSockets } from '../../base/join-sockets.ts';
+import type { Logger } from '../../base/log.ts';
+import { ServiceEntry } from '../../dayu/client.ts';
+import { serviceName } from '../../dayu/contract.ts';
+import type { KuafuClient } from '../../kuafu/contract.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
+import { applicationOf, EcsError, type Machine } from '../contract.ts';
+import type { FirewallFacts } from '../core/firewall.ts';
+import { linkName, linksOf, mayReach } from '../core/rules.ts';
+import { routeOf } from '../core/service.ts';
+import { callStream } from '../join-stream.ts';
+import { Keepers } from '../keepers.ts';
+import { cut, Doors } from './doors.ts';
+
+export interface ConnectionServices {
+  nuwa: NuwaClient;
+  kuafu: KuafuClient;
+  node: string;
+  /** The address of this node at which routers reach the keeper. */
+  host: string;
+  /** Connects to a port of the guest. */
+  connect(port: number): Promise<Socket>;
+  closing: AbortSignal;
+  log: Logger;
+}
+
+export class Connections {
+  links: (FirewallFacts['links'][number] & { name: string })[] = [];
+  readonly #services: ConnectionServices;
+  readonly #inward: Doors;
+  readonly #outward = new Doors('127.0.0.1');
+  readonly #entries = new Map<number, ServiceEntry>();
+  readonly #linked = new Map<Socket, { from: string; port: number }>();
+  #routed: readonly number[] = [];
+  #machine: Machine | undefined;
+  #all: readonly Machine[] = [];
+
+  constructor(services: ConnectionServices) {
+    this.#services = services;
+    this.#inward = new Doors(services.host);
+  }
+
+  /** `isHere`: the guest is on this node, and routers should lead here. One call at a time. */
+  async update(machine: Machine, all: readonly Machine[], isHere: boolean): Promise<void> {
+    [this.#machine, this.#all] = [machine, all];
+    for (const [socket, { from, port }] of this.#linked) if (!this.#allows(from, port)) cut(socket);
+
+    const links = linksOf(machine, all).map((link) => ({ ...link, door: `${link.to.id}:${link.port}` }));
+    await this.#outward.set(new Map(links.map(({ door, to, port }) => [door, (socket) => this.#callOther(socket, to.id, port)])));
+    this.links = links.map((link) => ({
+      ...{ name: linkName(link), address: link.to.address, port: link.port },
+      keeperPort: this.#outward.get(link.door)!.port,
+    }));
+
+    const routed = isHere ? machine.ports.filter(({ routerPort }) => routerPort !== undefined).map(({ port }) => port) : [];
+    const lead = async (socket: Socket, port: number): Promise<void> => {
+      const guest = await this.#services.connect(port);
+      if (socket.destroyed) guest.destroy();
+      else joinSockets(socket, guest, cut);
+    };
+    await this.#inward.set(new Map(routed.map((port) => [routeOf(port), (socket) => lead(socket, port)])));
+    this.#register(machine, routed);
+  }
+
+  /** Connects another machine to the guest, for as long as a rule lets it. Errors: NotPossible. */
+  async accept(from: string, port: number): Promise<Socket> {
+    const socket = this.#allows(from, port) ? await this.#services.connect(port) : undefined;
+    if (!socket || !this.#allows(from, port)) {
+      socket?.destroy();
+      throw new EcsError('NotPossible', `no rule lets this machine reach port ${port}`);
+    }
+    this.#linked.set(socket, { from, port });
+    return socket.once('close', () => this.#linked.delete(socket));
+  }
+
+  #allows(from: string, port: number): boolean {
+    const other = this.#all.find(({ id }) => id === from);
+    return other !== undefined && mayReach(other, this.#machine!, port);
+  }
+
+  async #callOther(socket: Socket, id: string, port: number): Promise<void> {
+    const to = this.#all.find((each) => each.id === id)!;
+    const keeper = await new Keepers(this.#services).of(to);
+    if (!keeper) throw new EcsError('NotPossible', `${to.name} does not run`);
+    await callStream(socket, keeper.link({ machine: to.name, from: this.#machine!.id, port }));
+  }
+
+  /** Does not wait for Nuwa. */
+  #register({ name }: Machine, ports: readonly number[]): void {
+    const { nuwa, node, closing, log } = this.#services;
+    const application = applicationOf(name);
+    for (const port of this.#routed) if (!ports.includes(port)) void this.#entries.get(port)!.leave();
+    for (const port of ports.filter((each) => !this.#routed.includes(each))) {
+      const role = routeOf(port);
+      const entry =
+        this.#entries.get(port) ??
+        new ServiceEntry({ nuwa, service: serviceName(application, role), name: node, onChange() {}, closing, log });
+      this.#entries.set(port, entry);
+      // With `primary`, the routers cut the connections to the node before.
+      const info = {
+        address: `tcp://${this.#inward.get(role)!.address}`,
+        node,
+        pid: process.pid,
+        attributes: { application, role, primary: true },
+      };
+      void entry.enter(info);
+    }
+    this.#routed = ports;
+  }
+}

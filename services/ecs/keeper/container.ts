@@ -1,0 +1,117 @@
+/**
+ * A system container: systemd-nspawn, with a user namespace and limits of its own.
+ *
+ * Its root file system is mounted from a loop device on a file of nbdfuse, so the node needs no `nbd` module. The size of these is fixed, so they have the largest
+ * one, and only the file system grows. The guest never sees the device.
+ */
+
+import { once } from 'node:events';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { DISK_BYTES_MAX, EcsError, MIB } from '../contract.ts';
+import { gatewayOf, PREFIX_LENGTH } from '../core/addresses.ts';
+import { CONTAINER_BEGINS, containerScriptOf } from '../core/first-boot.ts';
+import { findLayout } from '../images.ts';
+import { makeControlGroup } from './control-group.ts';
+import type { Guest, GuestEnd, GuestParts } from './guest.ts';
+import { BRIDGE } from './network.ts';
+import { childOf, startProgram, whileAlive } from './sandbox.ts';
+
+/** systemd shuts down at SIGRTMIN+4, and systemd-nspawn exits with 133 for a reboot. */
+const POWER_OFF_SIGNAL = 38;
+const REBOOT_CODE = 133;
+
+/** A file system can end this much before its disk, because its last group of blocks has a least size. */
+const SLACK_BYTES = 8 * MIB;
+
+/**
+ * Mounts the disk, joins the control groups, and runs the container. It has a mount namespace of its own: if nbdfuse were the last to end there, it would wait for
+ * itself while the file system is unmounted.
+ *
+ * - A loop device that is detached while it is open goes away with its last user, also after SIGKILL.
+ * - Without direct I/O, the node would cache each block twice.
+ * - Without `noinit_itable`, the kernel would write zeros over a sixtieth of the disk.
+ */
+const RUN = `root=$1 file=$2 offset=$3 grow=$4; shift 4
+device=$(losetup --find --show --direct-io=on --offset "$offset" "$file"); exec 9<"$device"; losetup --detach "$device"
+if [ -n "$grow" ]; then e2fsck -p "$device" >&2 || [ $? -lt 4 ]; resize2fs -f "$device" "$grow" >&2; fi
+mount -t ext4 -o nodev,noinit_itable "$device" "$root"; exec 9<&-
+mount -t tmpfs tmpfs /run
+while [ "$1" != -- ]; do echo 0 >"$1/cgroup.procs"; shift; done; shift
+code=0; "$@" || code=$?
+sync -f "$root"; exit $code`;
+/** The kernel allows this only with the capability CAP_SYS_RESOURCE. */
+const GROW_MOUNTED = 'resize2fs "$(findmnt -no SOURCE "$1")" "$2"';
+
+export async function startContainer({ machine, keys, boot, sandbox, disk, show, serveDisk }: GuestParts): Promise<Guest> {
+  const [root, file, script] = [sandbox.at('root'), sandbox.at('device'), sandbox.at('first-boot')];
+  const [layout, group, socket] = await Promise.all([
+    findLayout((position, length) => disk.read(position, length), boot.diskBytes),
+    makeControlGroup(sandbox.name, boot),
+    serveDisk(() => DISK_BYTES_MAX),
+    mkdir(root),
+    writeFile(file, ''),
+    writeFile(script, containerScriptOf(machine, keys), { mode: 0o600 }),
+  ]);
+  if (!layout.root) throw new EcsError('BadImage', 'its disk has no ext4 file system');
+  const { offset, bytes } = layout.root;
+  const isSmaller = offset + bytes < boot.diskBytes - SLACK_BYTES;
+  const sizeOn = (diskBytes: number): string => `${Math.floor((diskBytes - offset) / 1024)}K`;
+
+  // It writes its process id when the file is mounted.
+  const fuse = sandbox.start(['sh', '-c', '{ nbdfuse -P /dev/fd/3 "$1" --unix "$2" 3>&1 >&2; } | cat', 'sh', file, socket]);
+  await whileAlive(fuse, 'nbdfuse has failed', once(fuse.process.stdout, 'data'));
+
+  const nspawn = sandbox.start([
+    ...['unshare', '--mount', 'sh', '-ec', RUN, 'sh', root, file, String(offset), isSmaller ? sizeOn(boot.diskBytes) : '', ...group.directories, '--'],
+    ...['systemd-nspawn', '--quiet', `--directory=${root}`, `--machine=${machine.id}`, `--hostname=${machine.name}`],
+    ...['--register=no', '--keep-unit', '--settings=no', '--link-journal=no', '--resolv-conf=off', '--timezone=off'],
+    ...['--private-users=pick', '--private-users-ownership=map', `--network-bridge=${BRIDGE}`, '--console=interactive'],
+    ...['--setenv=TERM=vt220', `--load-credential=first-boot:${script}`, '/bin/sh', '/run/host/credentials/first-boot'],
+  ]);
+  show(nspawn.process.stdout);
+  await whileAlive(nspawn, 'the container could not be started', untilPrinted(nspawn.process.stdout, CONTAINER_BEGINS));
+  const supervisor = await childOf(await childOf(nspawn.process.pid!));
+  const init = await initOf(supervisor);
+  await setAddress(init, machine.address);
+
+  const endOf = (code: number | null): GuestEnd => {
+    if (code === 0) return 'poweroff';
+    return code === REBOOT_CODE ? 'reboot' : nspawn.failure('the container has ended');
+  };
+  return {
+    ended: Promise.race([nspawn.ended.then(endOf), fuse.ended.then(() => fuse.failure('nbdfuse has ended'))]),
+    keyboard: nspawn.process.stdin,
+    pressPowerButton: async () => void process.kill(init, POWER_OFF_SIGNAL),
+    growDisk: (diskBytes) => sandbox.run(['sh', '-c', GROW_MOUNTED, 'sh', root, sizeOn(diskBytes)], '', supervisor),
+    use: group.use,
+  };
+}
+
+function untilPrinted(output: NodeJS.ReadableStream, line: string): Promise<void> {
+  return new Promise((resolve) => {
+    let printed = '';
+    const look = (chunk: Buffer): void => {
+      printed = printed.slice(-line.length) + chunk;
+      if (!printed.includes(line)) return;
+      output.off('data', look);
+      resolve();
+    };
+    output.on('data', look);
+  });
+}
+
+/** systemd-nspawn has another child for a moment. */
+async function initOf(supervisor: number): Promise<number> {
+  const children = (await readFile(`/proc/${supervisor}/task/${supervisor}/children`, 'utf8')).trim().split(' ');
+  for (const pid of children) if (/^NSpid:.*\t1$/m.test(await readFile(`/proc/${pid}/status`, 'utf8').catch(() => ''))) return Number(pid);
+  throw new EcsError('GuestFailed', 'the container has ended at once');
+}
+
+/** With the node's own `ip`, because an image may have none. */
+async function setAddress(init: number, address: string): Promise<void> {
+  const ip = startProgram(['nsenter', `--target=${init}`, '--net', 'ip', '-batch', '-']);
+  ip.process.stdin.end(
+    `address add ${address}/${PREFIX_LENGTH} dev host0\nlink set host0 up\nroute add default via ${gatewayOf(address)}\n`,
+  );
+  if ((await ip.ended) !== 0) throw ip.failure('the container got no address');
+}

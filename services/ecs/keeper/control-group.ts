@@ -1,0 +1,43 @@
+/** Limits the processors, memory and processes of a container, and measures them. Knows both versions of control groups. */
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { MIB } from '../contract.ts';
+import type { Guest } from './guest.ts';
+
+const PERIOD_US = 100_000;
+const PROCESSES_MAX = 16_384;
+
+export interface ControlGroup extends Pick<Guest, 'use'> {
+  /** A process joins the group by joining each of them. */
+  directories: string[];
+}
+
+export async function makeControlGroup(
+  name: string,
+  { cpu, memoryMiB }: { cpu: number; memoryMiB: number },
+  root = '/sys/fs/cgroup',
+): Promise<ControlGroup> {
+  const isV2 = existsSync(join(root, 'cgroup.controllers'));
+  // systemd in the container makes its own groups in the last two.
+  const hierarchies = isV2
+    ? ['']
+    : ['memory', 'cpu', 'cpuacct', 'pids', ...['systemd', 'unified'].filter((each) => existsSync(join(root, each)))];
+  const directories = hierarchies.map((each) => join(root, each, name));
+  const pathOf = (file: string): string => join(root, isV2 ? '' : file.split('.')[0]!, name, file);
+  const read = (file: string): Promise<string> => readFile(pathOf(file), 'utf8');
+
+  if (isV2) await writeFile(join(root, 'cgroup.subtree_control'), '+cpu +memory +pids');
+  for (const directory of directories) await mkdir(directory, { recursive: true });
+  const quotaUs = Math.round(cpu * PERIOD_US);
+  const limits = isV2
+    ? { 'memory.max': memoryMiB * MIB, 'cpu.max': `${quotaUs} ${PERIOD_US}` }
+    : { 'memory.limit_in_bytes': memoryMiB * MIB, 'cpu.cfs_period_us': PERIOD_US, 'cpu.cfs_quota_us': quotaUs };
+  for (const [file, value] of Object.entries({ ...limits, 'pids.max': PROCESSES_MAX })) await writeFile(pathOf(file), String(value));
+
+  const use = async () => ({
+    cpuSeconds: isV2 ? Number(/usage_usec (\d+)/.exec(await read('cpu.stat'))![1]) / 1e6 : Number(await read('cpuacct.usage')) / 1e9,
+    memoryBytes: Number(await read(isV2 ? 'memory.current' : 'memory.usage_in_bytes')),
+  });
+  return { directories, use };
+}

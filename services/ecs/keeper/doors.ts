@@ -1,0 +1,46 @@
+import { createServer, type Server, type Socket } from 'node:net';
+import { listenAt } from '../../base/listen-at.ts';
+
+interface Door {
+  port: number;
+  address: string;
+  server: Server;
+  sockets: Set<Socket>;
+}
+
+/** TCP ports of the keeper that exist as long as a rule does. Closing one ends its connections. */
+export class Doors {
+  readonly #host: string;
+  readonly #open = new Map<string, Door>();
+
+  constructor(host: string) {
+    this.#host = host;
+  }
+
+  get(name: string): Pick<Door, 'port' | 'address'> | undefined {
+    return this.#open.get(name);
+  }
+
+  /** Opens a port for each name, and closes all others. A connection whose handler fails is reset. One call at a time. */
+  async set(wanted: ReadonlyMap<string, (socket: Socket) => Promise<unknown>>): Promise<void> {
+    for (const [name, { server, sockets }] of this.#open) {
+      if (wanted.has(name)) continue;
+      this.#open.delete(name);
+      server.close();
+      for (const socket of sockets) cut(socket);
+    }
+    for (const [name, serve] of wanted) {
+      if (this.#open.has(name)) continue;
+      const sockets = new Set<Socket>();
+      const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+        sockets.add(socket.on('error', () => {}).once('close', () => sockets.delete(socket)));
+        serve(socket).catch(() => cut(socket));
+      });
+      const address = await listenAt(server, `${this.#host}:0`);
+      this.#open.set(name, { port: Number(address.slice(address.lastIndexOf(':') + 1)), address, server, sockets });
+    }
+  }
+}
+
+/** Unlike an ordinary end, a reset tells the other side that it has not got everything. */
+export const cut = (socket: Socket): unknown => socket.destroyed || socket.resetAndDestroy();

@@ -1,0 +1,56 @@
+import { connect } from 'node:net';
+import { reasonOf } from '../../base/errors.ts';
+import { implement } from '../../kuafu/server.ts';
+import { EcsError } from '../contract.ts';
+import { answerStream } from '../join-stream.ts';
+import { keeperService } from '../keeper-contract.ts';
+import type { GuestConsole } from './console.ts';
+import type { Keeper } from './keeper.ts';
+
+const done = (): Record<string, never> => ({});
+const problemOf = (work: Promise<void>): Promise<{ problem?: string }> => work.then(done, (error) => ({ problem: reasonOf(error) }));
+
+export function keeperCalls(keeper: Keeper, console: GuestConsole) {
+  /** The rights of a caller are checked for the machine that it names. */
+  const named = (machine: string): Keeper => {
+    if (machine !== keeper.machine.name) throw new EcsError('UnknownMachine', `this is not the keeper of ${machine}`);
+    return keeper;
+  };
+  return implement(keeperService, {
+    status: async ({ machine }) => named(machine).status,
+    async cutPower({ machine }) {
+      if ((await named(machine).refresh()).wanted === 'stopped') keeper.run?.kill('its power was cut');
+      return {};
+    },
+    async cloneDisk({ machine, to }) {
+      const run = named(machine).running();
+      const { login, vm } = run.running();
+      // In a container, a plain `sync` would wait for all disks of the node.
+      const synced = await problemOf(login.run(vm ? 'sync' : 'sync -f /'));
+      await run.disk.cloneTo(to);
+      return synced;
+    },
+    async growDisk({ machine }) {
+      const { diskBytes } = await named(machine).refresh();
+      const run = keeper.running();
+      const { guest, login } = run.running();
+      await run.disk.growTo(diskBytes);
+      run.boot.diskBytes = diskBytes;
+      return await problemOf(guest.growDisk(diskBytes, login));
+    },
+    move: ({ machine }) => named(machine).move().then(done),
+    async attach({ machine, to }, stream) {
+      named(machine);
+      if (to === 'console')
+        return await answerStream(
+          console.attach(() => keeper.run?.parts?.guest.keyboard),
+          stream,
+        ).then(done);
+      const { vm } = keeper.running().running();
+      if (!vm) throw new EcsError('NotPossible', 'a container has no screen');
+      return await answerStream(connect({ path: vm.screen, allowHalfOpen: true }), stream).then(done);
+    },
+    link: async ({ machine, from, port }, stream) => answerStream(await named(machine).connections.accept(from, port), stream).then(done),
+    receive: async ({ machine, boot }, stream) => ({ owner: await named(machine).receive(boot, stream) }),
+  });
+}

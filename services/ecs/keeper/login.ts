@@ -1,0 +1,48 @@
+/** The keeper logs in to its guest by ssh. So the guest needs no agent, and ready means that a login works. */
+import { once } from 'node:events';
+import { SSH_PORT } from '../contract.ts';
+import type { Network } from './network.ts';
+import { type Program, startProgram, whileAlive } from './sandbox.ts';
+
+const RUN_MS_MAX = 120_000;
+/** A guest without KVM needs seconds to answer. */
+const OWN_OPTIONS = ['-F', 'none', '-T', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=20'];
+
+/** Whether sshd has answered, but does not accept our key, or has another host key. */
+export const isRefusal = ({ message }: Error): boolean => /Permission denied|Host key verification failed/.test(message);
+
+export class Login {
+  readonly #network: Network;
+  readonly #options: readonly string[];
+
+  constructor(network: Network, options: readonly string[]) {
+    this.#network = network;
+    this.#options = options;
+  }
+
+  /** Runs a shell command as root. Errors: GuestFailed. */
+  run(command: string): Promise<void> {
+    return this.#session(command, async () => '');
+  }
+
+  /** A guest's clock stands still while it is paused. The time is sent after the login, which can take seconds. */
+  setClock(): Promise<void> {
+    return this.#session('echo; read -r now && date -s "@$now"', async (ssh) => {
+      await whileAlive(ssh, 'ssh', once(ssh.process.stdout, 'data'));
+      return `${Date.now() / 1_000}\n`;
+    });
+  }
+
+  async #session(command: string, input: (ssh: Program) => Promise<string>): Promise<void> {
+    const port = await this.#network.forward(SSH_PORT);
+    const ssh = startProgram(['ssh', ...OWN_OPTIONS, ...this.#options, '-p', String(port), '127.0.0.1', command]);
+    const timer = setTimeout(() => ssh.process.kill('SIGKILL'), RUN_MS_MAX);
+    try {
+      ssh.process.stdin.end(await input(ssh));
+      ssh.process.stdout.resume();
+      if ((await ssh.ended) !== 0) throw ssh.failure('ssh');
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+}

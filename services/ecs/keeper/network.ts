@@ -1,0 +1,90 @@
+/**
+ * The network of one boot. slirp4netns connects the sandbox to the world as an ordinary program of the node, so nothing changes in the node's own network, and no
+ * root is needed. The firewall is in the sandbox, outside of the guest (core/firewall.ts).
+ */
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { connect, createServer, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { listenAt } from '../../base/listen-at.ts';
+import { EcsError } from '../contract.ts';
+import { GATEWAY_MAC, gatewayOf, PREFIX_LENGTH, SLIRP } from '../core/addresses.ts';
+import { type FirewallFacts, firewallOf } from '../core/firewall.ts';
+import { type Program, type Sandbox, startProgram, whileAlive } from './sandbox.ts';
+
+export const BRIDGE = 'guest';
+const FORWARD_TRIES = 5;
+
+export class Network {
+  /** Resolves if slirp4netns ends. */
+  readonly lost: Promise<EcsError>;
+  readonly #sandbox: Sandbox;
+  readonly #forwards = new Map<number, Promise<number>>();
+  #rules = '';
+
+  private constructor(sandbox: Sandbox, slirp: Program) {
+    this.#sandbox = sandbox;
+    this.lost = slirp.ended.then(() => slirp.failure('its network has ended'));
+  }
+
+  static async open(sandbox: Sandbox, facts: FirewallFacts): Promise<Network> {
+    const options = ['--configure', '--enable-seccomp', '--ready-fd=1', '--exit-fd=0', `--api-socket=${sandbox.at('slirp')}`];
+    const slirp = startProgram(['slirp4netns', ...options, String(sandbox.pid), 'world']);
+    sandbox.closing(() => slirp.process.stdin.destroy());
+    const network = new Network(sandbox, slirp);
+    const bridge = `link add ${BRIDGE} address ${GATEWAY_MAC} up type bridge\naddress add ${gatewayOf(facts.address)}/${PREFIX_LENGTH} dev ${BRIDGE}\n`;
+    await Promise.all([
+      whileAlive(slirp, 'slirp4netns has failed', once(slirp.process.stdout, 'data')),
+      sandbox.run(['sh', '-ec', 'echo 1 >/proc/sys/net/ipv4/ip_forward; exec ip -batch -'], bridge),
+      network.filter(facts),
+    ]);
+    return network;
+  }
+
+  /** One call at a time. */
+  async filter(facts: FirewallFacts): Promise<void> {
+    const rules = firewallOf(facts);
+    if (rules !== this.#rules) await this.#sandbox.run(['nft', '-f', '/dev/stdin'], rules);
+    this.#rules = rules;
+  }
+
+  /** @returns a port on 127.0.0.1 that leads to this port of the guest */
+  forward(port: number): Promise<number> {
+    if (!this.#forwards.has(port)) {
+      const added = this.#addForward(port);
+      this.#forwards.set(port, added);
+      added.catch(() => this.#forwards.delete(port));
+    }
+    return this.#forwards.get(port)!;
+  }
+
+  async connect(port: number): Promise<Socket> {
+    const socket = connect({ host: '127.0.0.1', port: await this.forward(port), allowHalfOpen: true, noDelay: true });
+    await once(socket, 'connect');
+    return socket;
+  }
+
+  /** Bytes since the sandbox began, as the guest would count them. */
+  async traffic(): Promise<{ in: number; out: number }> {
+    const devices = await readFile(`/proc/${this.#sandbox.pid}/net/dev`, 'utf8');
+    const numbers = /world:(.*)/.exec(devices)![1]!.trim().split(/\s+/).map(Number);
+    return { in: numbers[0]!, out: numbers[8]! };
+  }
+
+  async #addForward(port: number): Promise<number> {
+    for (let attempt = 1; ; attempt++) {
+      const own = await freePort();
+      const forward = { proto: 'tcp', host_addr: '127.0.0.1', host_port: own, guest_addr: SLIRP.sandbox, guest_port: port };
+      const answer = await text(connect(this.#sandbox.at('slirp')).end(JSON.stringify({ execute: 'add_hostfwd', arguments: forward })));
+      if ('return' in JSON.parse(answer)) return own;
+      if (attempt === FORWARD_TRIES) throw new EcsError('GuestFailed', `port ${port} could not be forwarded: ${answer}`);
+    }
+  }
+}
+
+async function freePort(): Promise<number> {
+  const server = createServer();
+  const address = await listenAt(server, '127.0.0.1:0');
+  await once(server.close(), 'close');
+  return Number(address.split(':')[1]);
+}

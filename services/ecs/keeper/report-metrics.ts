@@ -1,0 +1,42 @@
+import { createMetrics, type Sample, tellWhenAsked } from '../../base/metrics.ts';
+import { MACHINE_METRICS } from '../metrics.ts';
+import type { Keeper, KeeperServices } from './keeper.ts';
+
+/** @returns the functions with which the keeper counts */
+export function reportMetrics(machine: string, keeper: () => Keeper): Pick<KeeperServices, 'onBoot' | 'onRequest'> {
+  const metrics = createMetrics(MACHINE_METRICS);
+  const one = (value: number | undefined): Sample<'machine'>[] => (value === undefined ? [] : [{ labels: { machine }, value }]);
+  // Both fail for a guest that has just ended.
+  const use = async () =>
+    await keeper()
+      .run?.parts?.guest.use()
+      .catch(() => undefined);
+  const traffic = async () =>
+    await keeper()
+      .run?.parts?.network.traffic()
+      .catch(() => undefined);
+
+  tellWhenAsked(metrics.running, () => one(Number(keeper().run?.wasUp ?? false)));
+  tellWhenAsked(metrics.diskWaitSeconds, () => one((Date.now() - (keeper().run?.disk.wait?.sinceMs ?? Date.now())) / 1_000));
+  tellWhenAsked(metrics.cpuSeconds, async () => one((await use())?.cpuSeconds));
+  tellWhenAsked(metrics.memoryBytes, async () => one((await use())?.memoryBytes));
+  tellWhenAsked(metrics.networkBytes, async () =>
+    Object.entries((await traffic()) ?? {}).map(([direction, value]) => ({ labels: { machine, direction }, value })),
+  );
+
+  // Plain numbers, because there can be thousands of requests in a second.
+  const disk = { read: { diskRequests: 0, diskBytes: 0, diskSeconds: 0 }, write: { diskRequests: 0, diskBytes: 0, diskSeconds: 0 } };
+  for (const name of ['diskRequests', 'diskBytes', 'diskSeconds'] as const)
+    tellWhenAsked(metrics[name], () =>
+      Object.entries(disk).map(([operation, sums]) => ({ labels: { machine, operation }, value: sums[name] })),
+    );
+  metrics.boots.inc({ machine }, 0);
+  return {
+    onBoot: () => metrics.boots.inc({ machine }),
+    onRequest(operation, bytes, ms) {
+      disk[operation].diskRequests++;
+      disk[operation].diskBytes += bytes;
+      disk[operation].diskSeconds += ms / 1_000;
+    },
+  };
+}

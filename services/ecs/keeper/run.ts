@@ -1,0 +1,167 @@
+/** A guest on this node, from its boot or its arrival until it has ended or left. */
+import { once } from 'node:events';
+import { messageOf, reasonOf } from '../../base/errors.ts';
+import { newId } from '../../base/ids.ts';
+import type { Logger } from '../../base/log.ts';
+import { pause } from '../../base/pause.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
+import { diskPath, EcsError, type Machine } from '../contract.ts';
+import type { FirewallFacts } from '../core/firewall.ts';
+import { SHUTDOWN_MS_MAX } from '../core/service.ts';
+import type { Boot, KeeperStatus } from '../keeper-contract.ts';
+import { modelOf } from '../probe-node.ts';
+import { Machines } from '../records.ts';
+import { ensureKeys, sshOptions } from '../ssh.ts';
+import type { GuestConsole } from './console.ts';
+import { startContainer } from './container.ts';
+import { Disk, type DiskOptions } from './disk.ts';
+import type { Guest, GuestEnd } from './guest.ts';
+import { isRefusal, Login } from './login.ts';
+import { serveNbd } from './nbd-server.ts';
+import { Network } from './network.ts';
+import { Sandbox } from './sandbox.ts';
+import { startVm, type Vm } from './vm.ts';
+
+export interface RunServices extends Pick<DiskOptions, 'connect' | 'onRequest'> {
+  nuwa: NuwaClient;
+  console: GuestConsole;
+  firewall(): FirewallFacts;
+  log: Logger;
+}
+
+export interface Started {
+  sandbox: Sandbox;
+  network: Network;
+  login: Login;
+  guest: Guest;
+  /** The same as `guest`, if it is a virtual machine. */
+  vm: Vm | undefined;
+}
+
+const PRESS_AGAIN_MS = 2_000;
+/** The pause between two logins is this share of the time since the boot. */
+const LOGIN_PAUSE = { share: 0.03, minMs: 50, maxMs: 10_000 };
+
+export class Run {
+  state: Exclude<KeeperStatus['state'], 'stopped'>;
+  problem: string | undefined;
+  /** Whether sshd has ever answered. */
+  wasUp = false;
+  /** Its name as `owner` of the record. */
+  readonly owner: string;
+  readonly boot: Boot;
+  readonly disk: Disk;
+  readonly started: Promise<Started>;
+  /** Set when `started` has resolved. */
+  parts: Started | undefined;
+  /** Resolves when its processes are gone, and its disk is closed. */
+  readonly ended: Promise<GuestEnd>;
+  readonly #services: RunServices;
+  #filtering: Promise<unknown> = Promise.resolve();
+
+  /** `arriving`: of a guest that moves here. It stays paused until `resume`. */
+  constructor(services: RunServices, machine: Machine, owner: string, arriving?: Boot) {
+    const { engine, cpu, memoryMiB, diskBytes } = machine;
+    this.#services = services;
+    this.owner = owner;
+    this.state = arriving ? 'arriving' : 'starting';
+    this.boot = arriving ?? { id: newId(), atMs: Date.now(), engine, cpu, memoryMiB, diskBytes };
+    const isOwner = async (): Promise<boolean> => (await new Machines(services.nuwa).find(machine.name))?.owner === owner;
+    this.disk = new Disk({ ...services, path: diskPath(machine), isOwner });
+    const sandbox = Sandbox.open();
+    this.started = sandbox.then(async (open) => (this.parts = await this.#start(machine, open, arriving !== undefined)));
+    this.ended = this.#live(sandbox);
+    if (!arriving) this.started.then(({ login }) => this.#awaitLogin(login, machine.phase === 'creating')).catch(() => {});
+  }
+
+  /** Like a power cut. */
+  kill(why: string): void {
+    void this.disk.close(new Error(why));
+  }
+
+  async shutDown(): Promise<void> {
+    if (this.state === 'stopping') return;
+    const { parts, state } = this;
+    this.state = 'stopping';
+    if (!parts || state === 'arriving') return this.kill('it was stopped before it ran');
+    for (let waitedMs = 0; waitedMs < SHUTDOWN_MS_MAX && !this.disk.ended.aborted; waitedMs += PRESS_AGAIN_MS) {
+      await parts.guest.pressPowerButton().catch(() => {}); // it has just ended
+      await pause(PRESS_AGAIN_MS, this.disk.ended);
+    }
+    this.kill(`it did not shut down within ${SHUTDOWN_MS_MAX / 1_000} s`);
+  }
+
+  /** Lets a paused virtual machine go on, with its disk and the right time. */
+  async resume(): Promise<void> {
+    const { vm, login } = await this.started;
+    await this.disk.acquire();
+    await vm!.qmp.call('cont');
+    this.wasUp = true;
+    this.problem = await login.setClock().then(
+      () => undefined,
+      (error) => `its clock may be behind, because it could not be set after a pause (${reasonOf(error)})`,
+    );
+    if (this.state !== 'stopping') this.state = 'running';
+  }
+
+  /** Applies the present rules. A guest must not go on with rules that have ended. */
+  async filter(): Promise<void> {
+    this.#filtering = Promise.all([this.started, this.#filtering])
+      .then(([{ network }]) => network.filter(this.#services.firewall()))
+      .catch((error) => this.kill(`its firewall could not be changed: ${reasonOf(error)}`));
+    if (this.parts) await this.#filtering;
+  }
+
+  async #start(machine: Machine, sandbox: Sandbox, isArriving: boolean): Promise<Started> {
+    const { nuwa, console, firewall, log } = this.#services;
+    const { boot, disk } = this;
+    const [keys, network] = await Promise.all([
+      ensureKeys(nuwa, machine.id, sandbox.directory),
+      Network.open(sandbox, firewall()),
+      isArriving || disk.acquire().then(() => disk.growTo(boot.diskBytes)),
+    ]);
+    const serveDisk = async (bytes: () => number): Promise<string> => {
+      await sandbox.listen('disk', (socket) => {
+        const device = { bytes: bytes(), read: disk.read.bind(disk), write: disk.write.bind(disk) };
+        serveNbd(socket, device).catch((error) => disk.ended.aborted || log.warn({ error: messageOf(error) }, 'disk.connection_failed'));
+      });
+      return sandbox.at('disk');
+    };
+    const parts = { machine, keys, boot, sandbox, disk, serveDisk, show: console.show.bind(console) };
+    const login = new Login(network, await sshOptions(keys, sandbox.directory));
+    if (boot.engine === 'container') return { sandbox, network, login, guest: await startContainer(parts), vm: undefined };
+    const [vm, model] = await Promise.all([startVm(parts, isArriving), modelOf(boot.engine)]);
+    boot.model ??= model;
+    if (!isArriving) await vm.qmp.call('cont');
+    return { sandbox, network, login, guest: vm, vm };
+  }
+
+  async #live(sandbox: Promise<Sandbox>): Promise<GuestEnd> {
+    const { ended } = this.disk;
+    const end = await Promise.race([
+      once(ended, 'abort').then(() => ended.reason as Error),
+      this.started.then(({ guest, network }) => Promise.race([guest.ended, network.lost])).catch((error: Error) => error),
+    ]);
+    await Promise.all([sandbox.then((open) => open.close()).catch(() => {}), this.disk.close()]);
+    return end;
+  }
+
+  /** `isFirst`: then only a login counts, and what the first boot has written must be on the disk. */
+  async #awaitLogin(login: Login, isFirst: boolean): Promise<void> {
+    const { ended } = this.disk;
+    while (this.state === 'starting' && !ended.aborted) {
+      const error = await login.run(isFirst ? 'sync -f /' : 'true').catch((cause: Error) => cause);
+      if (this.state !== 'starting') return;
+      this.problem = error && isRefusal(error) ? `it refuses the login of "ecs ssh" (${reasonOf(error)})` : undefined;
+      if (!error || (this.problem && !isFirst)) [this.state, this.wasUp] = ['running', true];
+      const { share, minMs, maxMs } = LOGIN_PAUSE;
+      await pause(Math.min(maxMs, Math.max(minMs, (Date.now() - this.boot.atMs) * share)), ended);
+    }
+  }
+
+  /** Errors: NotPossible. */
+  running(): Started {
+    if (!this.parts || this.disk.ended.aborted || this.state === 'arriving') throw new EcsError('NotPossible', 'its guest does not run');
+    return this.parts;
+  }
+}

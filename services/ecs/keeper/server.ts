@@ -1,0 +1,81 @@
+/** The process of a keeper. Dayu starts it. */
+import { createServer } from 'node:http';
+import { systemClock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { listenAt } from '../../base/listen-at.ts';
+import type { Logger } from '../../base/log.ts';
+import { startLoop } from '../../base/loop.ts';
+import type { RoleConfig, RunningRole } from '../../base/role.ts';
+import { keepFollowing } from '../../nuwa/client.ts';
+import type { Followed } from '../../nuwa/contract.ts';
+import { createPangu } from '../../pangu/client.ts';
+import { runRole } from '../../roles/client.ts';
+import { EcsError, MACHINES_PATH, type Machine, type Named } from '../contract.ts';
+import { KEEPER_SERVICE, keeperName } from '../keeper-contract.ts';
+import { Machines, parseMachine } from '../records.ts';
+import { clusterHosts } from './cluster-hosts.ts';
+import { GuestConsole } from './console.ts';
+import { keeperCalls } from './handlers.ts';
+import { Keeper } from './keeper.ts';
+import { reportMetrics } from './report-metrics.ts';
+
+export interface KeeperStart extends Named {
+  /** The variables of Dayu. */
+  env: NodeJS.ProcessEnv;
+  /** Writes a line of the console. It must not wait for the disk. */
+  write(line: string): void;
+  log: Logger;
+}
+
+const HOSTS_EVERY_MS = 60_000;
+
+export async function startKeeper(config: RoleConfig, { name, id, env, write, log }: KeeperStart): Promise<RunningRole> {
+  const node = config.node!.id;
+  return await runRole(config, { service: KEEPER_SERVICE, instance: keeperName(id, node), log }, async ({ nuwa, kuafu, closing }) => {
+    const [machine, hosts] = await Promise.all([new Machines(nuwa).get(name), clusterHosts(nuwa, config.nuwa)]);
+    if (machine.id !== id) throw new EcsError('UnknownMachine', `the machine ${name} with the id ${id} was removed`);
+    const console = new GuestConsole(write);
+    const connect = () => createPangu({ cluster: config.cluster, kuafu, nuwa, node, log });
+    const host = new URL(config.listen).hostname;
+    const keeper: Keeper = new Keeper({ nuwa, kuafu, node, host, console, connect, log, ...reportMetrics(name, () => keeper) }, machine);
+
+    const stopping = new AbortController();
+    const { signal } = stopping;
+    closing(() => stopping.abort());
+    const records = new Map<string, Machine>();
+    const take = (news: Followed): void => {
+      if (news.kind === 'snapshot') records.clear();
+      for (const { path, value } of news.kind === 'snapshot' ? news.nodes : [news.event]) {
+        if (value) records.set(path, parseMachine(value));
+        else records.delete(path);
+      }
+      keeper.follow({ all: [...records.values()] });
+    };
+    const { ended } = await keepFollowing(nuwa, MACHINES_PATH, { signal, log, take });
+    keeper.follow({ hosts });
+    const round = async (): Promise<void> => keeper.follow({ hosts: await clusterHosts(nuwa, config.nuwa) });
+    startLoop({ name: 'hosts', intervalMs: HOSTS_EVERY_MS, signal, clock: systemClock, log, round });
+
+    return {
+      implementations: [keeperCalls(keeper, console)],
+      async begin() {
+        const kept = keeper.keep();
+        // First, so that the machine is not taken for lost while it shuts down.
+        closing(() => {
+          keeper.stop();
+          return kept;
+        });
+        // Dayu's agent asks here, and kills a keeper that hangs.
+        await listenAt(
+          createServer((_request, response) => response.end()),
+          `127.0.0.1:${env.PORT_KEEPER}`,
+        );
+        const over = new Promise<string>((resolve) => {
+          kept.catch((error) => resolve(messageOf(error)));
+          void ended.then(() => signal.aborted || resolve('the records of machines cannot be followed'));
+        });
+        return { over };
+      },
+    };
+  });
+}

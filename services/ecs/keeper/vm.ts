@@ -1,0 +1,92 @@
+/** A virtual machine: QEMU, without any rights. If the keeper is root, QEMU has a user of its own. */
+import { once } from 'node:events';
+import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
+import type { Socket } from 'node:net';
+import { memoryOfProcess, statFields } from '../../base/process.ts';
+import { seedOf } from '../core/first-boot.ts';
+import { diskNodeOf, nbdNodeOf, QEMU, qemuArguments } from '../core/qemu-arguments.ts';
+import type { Guest, GuestEnd, GuestParts } from './guest.ts';
+import { BRIDGE } from './network.ts';
+import { Qmp } from './qmp.ts';
+import { childOf, type Sandbox, whileAlive } from './sandbox.ts';
+
+export interface Vm extends Guest {
+  readonly qmp: Qmp;
+  /** The socket of its VNC server. */
+  readonly screen: string;
+}
+
+/** The directory in the sandbox in which QEMU can make sockets. */
+export const QEMU_DIRECTORY = 'qemu';
+const TICKS_PER_SECOND = 100;
+
+/** Runs in the guest. growpart exits with 1 if there is nothing to do. */
+const GROW = `set -e
+device=$(findmnt -nvo SOURCE /)
+number=/sys/class/block/\${device##*/}/partition
+[ ! -e $number ] || growpart /dev/vda $(cat $number) || [ $? = 1 ]
+case $(findmnt -no FSTYPE /) in xfs) xfs_growfs / ;; btrfs) btrfs filesystem resize max / ;; *) resize2fs $device ;; esac`;
+
+/** The guest is paused until QEMU gets `cont`. */
+export async function startVm({ machine, keys, boot, sandbox, show, serveDisk }: GuestParts, isArriving: boolean): Promise<Vm> {
+  let diskBytes = boot.diskBytes;
+  const paths = {
+    disk: await serveDisk(() => diskBytes),
+    control: sandbox.at('control'),
+    screen: sandbox.at(`${QEMU_DIRECTORY}/screen`),
+    seed: sandbox.at('seed'),
+  };
+  for (const directory of [paths.seed, sandbox.at(QEMU_DIRECTORY)]) {
+    await mkdir(directory);
+    await sandbox.share(directory, directory === paths.seed ? 0o750 : 0o770);
+  }
+  for (const [name, text] of Object.entries(seedOf(machine, keys))) {
+    await writeFile(`${paths.seed}/${name}`, text);
+    await sandbox.share(`${paths.seed}/${name}`, 0o640);
+  }
+  await sandbox.run(['ip', '-batch', '-'], `tuntap add vm mode tap user ${sandbox.user ?? 0}\nlink set vm master ${BRIDGE} up\n`);
+
+  const connected = once(await sandbox.listen('control'), 'connection') as Promise<[Socket]>;
+  const qemu = sandbox.start([...(await withoutRights(sandbox)), QEMU, ...qemuArguments(boot, paths, isArriving)]);
+  show(qemu.process.stdout);
+  const qmp = new Qmp((await whileAlive(qemu, 'QEMU could not be started', connected))[0]);
+  await qmp.call('qmp_capabilities').catch(() => whileAlive(qemu, 'QEMU could not be started', new Promise(() => {})));
+  const pid = await childOf(qemu.process.pid!);
+
+  let end: GuestEnd | undefined;
+  qmp.events.once(
+    'SHUTDOWN',
+    ({ reason }) => (end = ({ 'guest-shutdown': 'poweroff', 'guest-reset': 'reboot' } as const)[reason as string]),
+  );
+  return {
+    qmp,
+    screen: paths.screen,
+    ended: qemu.ended.then(() => end ?? qemu.failure('QEMU has ended')),
+    keyboard: qemu.process.stdin,
+    pressPowerButton: async () => void (await qmp.call('system_powerdown')),
+    async growDisk(bytes, login) {
+      const before = diskBytes;
+      if (bytes > before) {
+        diskBytes = bytes;
+        await qmp.call('blockdev-add', nbdNodeOf(paths.disk, bytes));
+        await qmp.call('blockdev-reopen', { options: [diskNodeOf(bytes)] });
+        await qmp.call('block_resize', { 'node-name': 'disk', size: bytes });
+        await qmp.call('blockdev-del', { 'node-name': nbdNodeOf(paths.disk, before)['node-name'] });
+      }
+      await login.run(GROW);
+    },
+    async use() {
+      const [userTicks, systemTicks] = statFields(await readFile(`/proc/${pid}/stat`, 'utf8')).slice(11, 13);
+      return { cpuSeconds: (Number(userTicks) + Number(systemTicks)) / TICKS_PER_SECOND, memoryBytes: (await memoryOfProcess(pid)) * 1024 };
+    },
+  };
+}
+
+/** The start of a command line. */
+async function withoutRights({ user }: Sandbox): Promise<string[]> {
+  const drop = ['setpriv', '--no-new-privs', '--inh-caps=-all', '--bounding-set=-all'];
+  if (user === undefined) return drop;
+  const devices = await Promise.all(['/dev/kvm', '/dev/net/tun'].map((path) => stat(path).catch(() => undefined)));
+  const groups = devices.flatMap((device) => device?.gid || []);
+  return [...drop, `--reuid=${user}`, `--regid=${user}`, groups.length > 0 ? `--groups=${groups}` : '--clear-groups'];
+}

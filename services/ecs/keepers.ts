@@ -1,0 +1,49 @@
+import { unless } from '../base/errors.ts';
+import { childrenOf } from '../dayu/client.ts';
+import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
+import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contract.ts';
+import type { Named } from './contract.ts';
+import { KEEPER_SERVICE, type KeeperStatus, keeperName, keeperService } from './keeper-contract.ts';
+
+/** A keeper answers from memory. */
+const STATUS_MS_MAX = 3_000;
+const DIRECTORY = `${SERVICES_PATH}/${KEEPER_SERVICE}`;
+
+export type KeeperClient = ServiceClient<typeof keeperService>;
+/** A machine, and the node of one of its keepers. */
+type OnNode = Named & { node?: string | undefined };
+
+/** Finds and asks the keepers of machines. */
+export class Keepers {
+  readonly #nuwa: NuwaClient;
+  readonly #kuafu: KuafuClient;
+
+  constructor({ nuwa, kuafu }: { nuwa: NuwaClient; kuafu: KuafuClient }) {
+    this.#nuwa = nuwa;
+    this.#kuafu = kuafu;
+  }
+
+  /** @returns a function that gives the nodes on which a machine has a registered keeper */
+  async registered(): Promise<(machine: Named) => string[]> {
+    const paths = (await childrenOf(this.#nuwa, DIRECTORY)).map(({ path }) => path);
+    return ({ id }) => {
+      const prefix = `${DIRECTORY}/${keeperName(id, '')}`;
+      return paths.filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
+    };
+  }
+
+  /** Undefined if none is registered. */
+  async of({ id, node }: OnNode): Promise<KeeperClient | undefined> {
+    const entry = node === undefined ? undefined : await this.#nuwa.get(`${DIRECTORY}/${keeperName(id, node)}`).catch(unless('NoNode'));
+    return entry && this.#kuafu.service(keeperService, parseServiceInfo(entry.value).address);
+  }
+
+  /** Undefined if it does not answer. Errors: PermissionDenied. */
+  async status(machine: OnNode): Promise<KeeperStatus | undefined> {
+    const keeper = await this.of(machine);
+    return await keeper?.status({ machine: machine.name }, { timeoutMs: STATUS_MS_MAX }).catch((error) => {
+      if (error?.code === 'PermissionDenied') throw error;
+      return undefined;
+    });
+  }
+}

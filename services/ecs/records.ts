@@ -1,0 +1,121 @@
+/** The records of machines in Nuwa, and the quotas. */
+import { hasCode, unless } from '../base/errors.ts';
+import { childrenOf } from '../dayu/client.ts';
+import type { NuwaClient, Operation } from '../nuwa/contract.ts';
+import { EcsError, keysPath, MACHINES_PATH, type Machine, machineSchema, type Named, QUOTAS_PATH, type Quotas } from './contract.ts';
+import { assertQuotas } from './core/quota.ts';
+
+const recordPath = (name: string): string => `${MACHINES_PATH}/${name}`;
+const parse = (value: Uint8Array): unknown => JSON.parse(Buffer.from(value).toString());
+const encode = (data: unknown): Buffer => Buffer.from(JSON.stringify(data));
+/** Fields of later versions are kept: a keeper runs its old code through an upgrade, and writes the record too. */
+export const parseMachine = (value: Uint8Array): Machine => machineSchema.loose().parse(parse(value));
+
+export class Machines {
+  readonly #nuwa: NuwaClient;
+
+  constructor(nuwa: NuwaClient) {
+    this.#nuwa = nuwa;
+  }
+
+  async list(): Promise<Machine[]> {
+    return (await childrenOf(this.#nuwa, MACHINES_PATH)).map(({ value }) => parseMachine(value));
+  }
+
+  async find(name: string): Promise<Machine | undefined> {
+    return (await this.#read(name))?.machine;
+  }
+
+  /** Errors: UnknownMachine. */
+  async get(name: string): Promise<Machine> {
+    return (await this.find(name)) ?? unknown(name);
+  }
+
+  /** Changes one record. `decide` may be called several times, and returns undefined for no change. Errors: UnknownMachine, those of `decide`. */
+  update({ name, id }: Named, decide: (machine: Machine) => Partial<Machine> | undefined): Promise<Machine> {
+    return untilAlone(async () => {
+      const found = await this.#read(name);
+      if (found?.machine.id !== id) return unknown(name);
+      const change = decide(found.machine);
+      if (!change) return found.machine;
+      const after = { ...found.machine, ...change, revision: found.machine.revision + 1 };
+      await this.#nuwa.set(recordPath(name), encode(after), { version: found.version });
+      return after;
+    });
+  }
+
+  /**
+   * Adds or changes records with a view of all others, for what takes quota, an address or a port. `decide` returns these records, and may be called several
+   * times. Errors: QuotaExceeded, those of `decide`.
+   */
+  admit(decide: (all: Machine[]) => Machine[] | Promise<Machine[]>): Promise<Machine[]> {
+    return untilAlone(async () => {
+      const { quotas, write } = await this.#quotas();
+      const nodes = await childrenOf(this.#nuwa, MACHINES_PATH);
+      const all = nodes.map(({ value }) => parseMachine(value));
+      const changed = (await decide(all)).map((machine) => ({ ...machine, revision: machine.revision + 1 }));
+      assertQuotas(quotas, all, [...all.filter(({ name }) => !changed.some((each) => each.name === name)), ...changed]);
+      const operations = changed.map((machine): Operation => {
+        const [path, value] = [recordPath(machine.name), encode(machine)];
+        const version = nodes.find((node) => node.path === path)?.version;
+        return version === undefined ? { kind: 'create', path, value, parents: true } : { kind: 'set', path, value, version };
+      });
+      await this.#nuwa.transact([write(quotas), ...operations]);
+      return changed;
+    });
+  }
+
+  async remove({ name, id }: Named): Promise<void> {
+    await this.#nuwa.delete(keysPath(id)).catch(unless('NoNode'));
+    if ((await this.find(name))?.id === id) await this.#nuwa.delete(recordPath(name)).catch(unless('NoNode'));
+  }
+
+  async quotas(): Promise<Quotas> {
+    return (await this.#quotas()).quotas;
+  }
+
+  changeQuotas(decide: (quotas: Quotas) => Quotas): Promise<Quotas> {
+    return untilAlone(async () => {
+      const { quotas, write } = await this.#quotas();
+      const after = decide(quotas);
+      await this.#nuwa.transact([write(after)]);
+      return after;
+    });
+  }
+
+  /** `write` fails if they were written since. */
+  async #quotas(): Promise<{ quotas: Quotas; write(quotas: Quotas): Operation }> {
+    const path = QUOTAS_PATH;
+    const node = await this.#nuwa.get(path).catch(unless('NoNode'));
+    if (!node) return { quotas: {}, write: (quotas) => ({ kind: 'create', path, value: encode(quotas), parents: true }) };
+    return {
+      quotas: parse(node.value) as Quotas,
+      write: (quotas) => ({ kind: 'set', path, value: encode(quotas), version: node.version }),
+    };
+  }
+
+  async #read(name: string): Promise<{ machine: Machine; version: number } | undefined> {
+    try {
+      const { value, version } = await this.#nuwa.get(recordPath(name));
+      return { machine: parseMachine(value), version };
+    } catch (error) {
+      if (hasCode(error, 'NoNode', 'BadPath')) return undefined;
+      throw error;
+    }
+  }
+}
+
+function unknown(name: string): never {
+  throw new EcsError('UnknownMachine', `there is no machine ${name}; see: feitian ecs ls`);
+}
+
+/** Repeats a change until nobody else has written between its read and its write. */
+async function untilAlone<T>(change: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await change();
+    } catch (error) {
+      if (!hasCode(error, 'BadVersion', 'NodeExists', 'NoNode')) throw error;
+    }
+  }
+}

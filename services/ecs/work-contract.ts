@@ -1,0 +1,102 @@
+/** The documents of the workflows for machines, and what these answer. */
+import { z } from 'zod';
+import { groupNameSchema } from '../fuxi/groups-contract.ts';
+import { diskName, KINDS, machineName, OUTSIDE, portNumber, sizeFields } from './contract.ts';
+import { isNetwork } from './core/addresses.ts';
+
+const common = { machine: machineName, user: z.string().min(1).max(100).default('default') };
+const size = z.object(sizeFields).partial().shape;
+export const COUNT_MAX = 50;
+
+/** One line of a `.pub` file. */
+export const publicKey = z
+  .string()
+  .max(4_000)
+  .regex(
+    /^(ssh|ecdsa|sk)-[\w@.-]+ AAAA[A-Za-z0-9+/]+=*( [^\p{Cc}\u2028\u2029]*)?$/u,
+    'must be a public ssh key, such as "ssh-ed25519 AAAA…"',
+  );
+
+/** With `from`, what is not given is as in that machine. Its rules are not copied. */
+export const createSchema = z
+  .strictObject({
+    ...common,
+    ...size,
+    image: diskName.optional(),
+    from: z.strictObject({ machine: machineName, snapshot: diskName.optional() }).optional(),
+    /** @default the best that a node can run */
+    kind: z.enum(KINDS).optional(),
+    keys: z.array(publicKey).max(20).default([]),
+    /** Makes a group: the machines `<machine>-1` and so on. */
+    count: z.int().min(1, `must be 1 to ${COUNT_MAX}`).max(COUNT_MAX, `must be 1 to ${COUNT_MAX}`).optional(),
+    quotaGroup: groupNameSchema.optional(),
+  })
+  .refine(({ image, from }) => (image === undefined) !== (from === undefined), {
+    path: ['image'],
+    message: 'or "from" is needed, not both',
+  })
+  .refine(({ machine, count }) => count === undefined || machine.length <= 27, {
+    path: ['machine'],
+    message: 'of a group must have at most 27 characters',
+  });
+export type Create = z.output<typeof createSchema>;
+
+export const namesOf = ({ machine, count }: Pick<Create, 'machine' | 'count'>): string[] =>
+  count === undefined ? [machine] : Array.from({ length: count }, (_, i) => `${machine}-${i + 1}`);
+
+export const plainSchema = z.strictObject(common);
+/** `force`: cuts the power, so the guest loses what it has not synced. */
+export const stopSchema = z.strictObject({ ...common, force: z.boolean().default(false) });
+/** `restart`: shut the guest down, and boot it on the other node. */
+export const migrateSchema = z.strictObject({ ...common, to: z.string().min(1).optional(), restart: z.boolean().default(false) });
+/** `restart`: allows the restart that other processors or memory need. */
+export const resizeSchema = z.strictObject({ ...common, ...size, restart: z.boolean().default(false) });
+/** Without a name, the snapshot is named by its time. */
+export const snapshotSchema = z
+  .strictObject({ ...common, snapshot: diskName.optional(), remove: z.boolean().default(false) })
+  .refine(({ snapshot, remove }) => !remove || snapshot !== undefined, { path: ['remove'], message: 'needs the name of a snapshot' });
+
+/** `from` may reach a port of the machine, or the machine may reach a port in the network `to`. */
+export const ruleSchema = z
+  .strictObject({
+    ...common,
+    allow: z.boolean(),
+    port: portNumber,
+    from: z.union([z.literal(OUTSIDE), machineName]).optional(),
+    to: z.string().refine(isNetwork, 'must be an IPv4 address, or a range such as 10.1.0.0/16').optional(),
+    /** With `from: "outside"`. @default a free one */
+    routerPort: z.int().min(1_024, 'must be 1024 to 65535').max(65_535, 'must be 1024 to 65535').optional(),
+  })
+  .refine(({ from, to }) => (from === undefined) !== (to === undefined), { path: ['from'], message: 'or "to" is needed, not both' })
+  .refine(({ from, routerPort }) => routerPort === undefined || from === OUTSIDE, {
+    path: ['routerPort'],
+    message: `is only for "${OUTSIDE}"`,
+  });
+export type Rule = z.output<typeof ruleSchema>;
+
+/** Any of the schemas above. */
+export type DocumentSchema<Document> = z.ZodType<Document>;
+
+/** Answer of the query `progress`. */
+export interface MachineProgress {
+  machine: string;
+  phase: 'running' | 'done' | 'failed' | 'cancelled';
+  /** What it has done. The last one is under way. */
+  steps: string[];
+  startedAtMs: number;
+  finishedAtMs?: number;
+}
+
+/** What each workflow returns. */
+export interface MachineResult {
+  machine: string;
+  /** What has happened, for people. */
+  summary: string;
+  /** The name of a new snapshot. */
+  snapshot?: string;
+}
+
+/** The workflows of a machine have one id, so that the Web UI lists its history. */
+export const machineWorkflowId = (name: string): string => `ecs-${name}`;
+/** The workflow that workers start by themselves. */
+export const CARE_WORKFLOW = 'ecsCare';

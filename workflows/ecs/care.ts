@@ -1,0 +1,43 @@
+/** Workers start this for a machine that needs care. It looks again under the lock, because the need may have passed. */
+import { isCancellation } from '@temporalio/workflow';
+import { reasonOf } from '../../services/base/errors.ts';
+import { careOf } from '../../services/ecs/core/care.ts';
+import { type MachineResult, plainSchema } from '../../services/ecs/work-contract.ts';
+import { rootOf } from '../root-of.ts';
+import { type MachineSteps, withMachine } from './machine-steps.ts';
+import { moveLive, settle } from './migrate.ts';
+
+export function ecsCare(document: unknown): Promise<MachineResult> {
+  return withMachine(plainSchema, document, async (steps) => {
+    const { name, node } = steps.machine;
+    const facts = await steps.look();
+    const among = (other: string): boolean => other !== node;
+    switch (careOf(steps.machine, facts)) {
+      case 'failOver':
+        return await orStuck(steps, 'its node is lost, and it cannot start elsewhere', async () => {
+          const place = await steps.choosePlace({ among });
+          // It does not wait for the boot, so that the next failover is not kept waiting.
+          await steps.boot(place, { waits: false });
+          return `${name} boots on ${place.node}, because ${node} is lost`;
+        });
+      case 'evacuate':
+        return await orStuck(steps, `it stays on ${node}, which is drained`, () => moveLive(steps, facts, among));
+      case 'release':
+        return `${name} is stopped${await steps.shutDown()}`;
+      case 'settle':
+        return await settle(steps).then(() => `${name} stays on ${steps.machine.node}`);
+      case undefined:
+        return `${name} needs nothing`;
+    }
+  });
+}
+
+/** Nobody watches this workflow, so a failure is put where `ecs ls` shows it. */
+async function orStuck(steps: MachineSteps, what: string, work: () => Promise<string>): Promise<string> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!isCancellation(error)) await steps.change({ stuck: `${what}: ${reasonOf(rootOf(error))}` });
+    throw error;
+  }
+}

@@ -1,0 +1,97 @@
+/** Makes a machine, or a group of them, from an image or from another machine. If that fails, nothing is left of them. */
+import { CancellationScope, uuid4 } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { formatBytes } from '../../services/base/units.ts';
+import { diskPath, EcsError, kindOf, SIZE_DEFAULT } from '../../services/ecs/contract.ts';
+import { enginesFor, type ProbedNode, place, whatIsMissing } from '../../services/ecs/core/placement.ts';
+import { type Create, createSchema, type MachineResult, namesOf } from '../../services/ecs/work-contract.ts';
+import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
+import { MachineSteps } from './machine-steps.ts';
+import { probeNodes } from './probe-nodes.ts';
+import { long, quick, type Work, withLocks } from './run.ts';
+
+type Origin = Awaited<ReturnType<Activities['findMachineOrigin']>>;
+
+export function ecsCreate(document: unknown): Promise<MachineResult> {
+  return withLocks(createSchema, document, async (work, create) => {
+    if (work.found[0]) throw new EcsError('MachineExists', `there is a machine ${work.found[0].name} already; choose another name`);
+    const origin = await quick.findMachineOrigin.executeWithOptions({ summary: 'read the image' }, [create]);
+    const { drafts, notes } = await plan(work, create, origin);
+    const added = await CancellationScope.nonCancellable(() =>
+      quick.addMachines.executeWithOptions({ summary: 'record it' }, [{ drafts }]),
+    );
+    const all = added.map((machine) => new MachineSteps(work, machine));
+    try {
+      notes.push(...new Set((await allOrNone(all.map((steps) => () => make(steps, origin)))).flat()));
+      await Promise.all(all.map((steps) => steps.change({ phase: null })));
+    } catch (error) {
+      await CancellationScope.nonCancellable(() => Promise.all(all.map(undo)));
+      throw error;
+    }
+    const ready = added.map(({ name, node }) => `${name} on ${node}`).join(', ');
+    const kind = kindOf(added[0]!.engine);
+    return [`${ready} ${added.length > 1 ? `are ready, as ${kind}s` : `is ready, as a ${kind}`}`, ...notes].join('. ');
+  });
+}
+
+async function plan({ step, user }: Work, create: Create, origin: Origin) {
+  const like = origin.machine ?? { ...SIZE_DEFAULT, quotaGroup: DEFAULT_GROUP, keys: [] };
+  const { cpu = like.cpu, memoryMiB = like.memoryMiB, quotaGroup = like.quotaGroup, keys } = create;
+  const { diskBytes = origin.machine ? origin.bytes : Math.max(like.diskBytes, origin.bytes) } = create;
+  if (diskBytes < origin.bytes)
+    throw new EcsError('InvalidMachine', `the disk must be as large as ${origin.name}: ${formatBytes(origin.bytes)}`);
+  if (origin.machine && create.kind && create.kind !== kindOf(origin.machine.engine))
+    throw new EcsError('InvalidMachine', `a clone of ${origin.name} is a ${kindOf(origin.machine.engine)} too`);
+  const engines = enginesFor(origin.name, origin, create.kind);
+
+  const names = namesOf(create);
+  const wanted = { count: names.length, cpu, memoryMiB };
+  const probed = await probeNodes((await quick.findMachineRoom.executeWithOptions({ summary: 'look for room' }, [wanted])).nodes);
+  const { engine, nodes } = place(probed, { ...wanted, engines, siblings: [] });
+  if (engine === 'emulation')
+    step(`the processor is emulated, so the machine is slow and boots in minutes. ${whatIsMissing(probed, engines.slice(0, -1))}`);
+  const group = create.count === undefined ? undefined : create.machine;
+  const common = { group, quotaGroup, user, origin: origin.name, engine, cpu, memoryMiB, diskBytes, keys };
+  const drafts = names.map((name, i) => ({ ...common, name, id: uuid4().replaceAll('-', '').slice(0, 12), node: nodes[i]! }));
+  return { drafts, notes: sharedRacks(probed, nodes) };
+}
+
+function sharedRacks(probed: readonly ProbedNode[], nodes: readonly string[]): string[] {
+  const racks = new Set(nodes.map((node) => probed.find(({ id }) => id === node)!.rack)).size;
+  return racks < nodes.length ? [`Some share a rack, because only ${racks === 1 ? '1 rack has' : `${racks} racks have`} room`] : [];
+}
+
+/** The keeper starts while the disk is cloned, and waits for it. @returns what people should know besides */
+async function make(steps: MachineSteps, { name, source }: Origin): Promise<string[]> {
+  const { machine } = steps;
+  const options = steps.step(`clone the disk of ${machine.name} from ${name}`);
+  const [unsynced] = await allOrNone([
+    () => long.cloneMachineDisk.executeWithOptions(options, [{ source, to: diskPath(machine), bytesMax: machine.diskBytes }]),
+    () => steps.deploy(machine.node!).then(() => null),
+  ]);
+  await steps.untilRunning();
+  const { closedPorts } = await steps.look();
+  if (closedPorts[0]) throw new EcsError('NoRoom', `${closedPorts[0]}; another try takes another port`);
+  return unsynced ? [`${name} could not sync first (${unsynced}), so the clone is as after a power cut`] : [];
+}
+
+async function undo(steps: MachineSteps): Promise<void> {
+  await steps.change({ phase: 'creating', wanted: 'stopped', node: null, owner: null });
+  await steps.releaseOthers(await steps.look());
+  await quick.endMachine.executeWithOptions({ summary: 'remove what was made' }, [{ machine: steps.machine, keepsDisks: false }]);
+}
+
+/** Like `Promise.all`, but the first failure cancels the others, and is thrown when they have ended. */
+async function allOrNone<T>(works: readonly (() => Promise<T>)[]): Promise<T[]> {
+  const scope = new CancellationScope();
+  return await scope.run(async () => {
+    const started = works.map((work) => work());
+    try {
+      return await Promise.all(started);
+    } catch (error) {
+      scope.cancel();
+      await Promise.allSettled(started);
+      throw error;
+    }
+  });
+}

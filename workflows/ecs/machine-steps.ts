@@ -1,0 +1,164 @@
+/** The steps that several workflows take with one machine. */
+import { CancellationScope, executeChild, ParentClosePolicy, uuid4 } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
+import { applicationOf, EcsError, type Engine, type Machine } from '../../services/ecs/contract.ts';
+import { enginesAfter, place } from '../../services/ecs/core/placement.ts';
+import type { Boot, KeeperStatus } from '../../services/ecs/keeper-contract.ts';
+import type { DocumentSchema, MachineResult } from '../../services/ecs/work-contract.ts';
+import { agentOf, describeOrderFailure } from '../dayu/node-orders.ts';
+import { probeNodes } from './probe-nodes.ts';
+import { long, quick, type Work, withLocks } from './run.ts';
+
+export type Facts = Awaited<ReturnType<Activities['lookAtMachine']>>;
+type Change = Parameters<Activities['changeMachine']>[0]['change'];
+export interface Place {
+  engine: Engine;
+  node: string;
+}
+
+export interface PlaceWishes {
+  /** The nodes that it may go to. @default all */
+  among?(node: string): boolean;
+  /** Its own node is taken if it has room. */
+  stays?: boolean;
+  size?: Pick<Machine, 'cpu' | 'memoryMiB'>;
+  /** Of a guest that moves while it runs. */
+  boot?: Boot;
+}
+
+/** For workflows about one machine that is made already. `inAnyPhase`: also if it is half made, or half removed. */
+export function withMachine<Document extends { machine: string; user: string }>(
+  schema: DocumentSchema<Document>,
+  given: unknown,
+  act: (steps: MachineSteps, document: Document) => Promise<string | Omit<MachineResult, 'machine'>>,
+  { inAnyPhase = false } = {},
+): Promise<MachineResult> {
+  return withLocks(schema, given, (work, document) => {
+    const [machine] = work.found;
+    if (!machine) throw new EcsError('UnknownMachine', `there is no machine ${document.machine}; see: feitian ecs ls`);
+    if (machine.phase && !inAnyPhase) {
+      const what = machine.phase === 'creating' ? 'made' : 'removed';
+      throw new EcsError('NotPossible', `${machine.name} is only half ${what}; this removes it: feitian ecs remove ${machine.name}`);
+    }
+    return act(new MachineSteps(work, machine), document);
+  });
+}
+
+export class MachineSteps {
+  readonly name: string;
+  readonly step: Work['step'];
+  /** As the last change has left it. */
+  machine: Machine;
+  readonly #work: Work;
+
+  constructor(work: Work, machine: Machine) {
+    this.#work = work;
+    this.machine = machine;
+    this.name = machine.name;
+    this.step = work.step;
+  }
+
+  /** Is never cancelled, so that the workflow always knows what the record says. */
+  async change(change: Change): Promise<void> {
+    const [summary, machine] = [`record ${Object.keys(change).join(', ')}`, this.#named];
+    this.machine = await CancellationScope.nonCancellable(() => quick.changeMachine.executeWithOptions({ summary }, [{ machine, change }]));
+  }
+
+  /** The same for changes that take quota. */
+  async enlarge(change: Partial<Machine>): Promise<void> {
+    const [summary, machine] = [`record ${Object.keys(change).join(', ')}`, this.#named];
+    this.machine = await CancellationScope.nonCancellable(() =>
+      quick.enlargeMachine.executeWithOptions({ summary }, [{ machine, change }]),
+    );
+  }
+
+  look(): Promise<Facts> {
+    return quick.lookAtMachine.executeWithOptions({ summary: 'ask its keeper' }, [this.machine]);
+  }
+
+  /** Changes nothing. Errors: NoRoom, ProgramMissing. */
+  async choosePlace({ among = () => true, stays = false, size = this.machine, boot }: PlaceWishes = {}): Promise<Place> {
+    const { machine } = this;
+    const wanted = { count: 1, cpu: size.cpu, memoryMiB: size.memoryMiB };
+    const { nodes, siblings } = await quick.findMachineRoom.executeWithOptions({ summary: 'look for room' }, [{ ...wanted, machine }]);
+    const own = nodes.filter(({ id, room }) => stays && id === machine.node && room > 0);
+    const engines = boot ? [boot.engine] : enginesAfter(machine.engine);
+    const probed = await probeNodes(own.length > 0 ? own : nodes.filter(({ id }) => among(id)));
+    const { engine, nodes: chosen } = place(probed, { ...wanted, engines, siblings, model: boot?.model });
+    return { engine, node: chosen[0]! };
+  }
+
+  /** Lets Dayu start a keeper on this node. Is never cancelled, because the next step needs the lock of the service. */
+  deploy(node: string): Promise<void> {
+    const { summary } = this.step(`start the keeper of ${this.name} on ${node}`);
+    const application = applicationOf(this.name);
+    return CancellationScope.nonCancellable(async () => {
+      const version = await quick.registerMachine.executeWithOptions({ summary: 'register the service' }, [this.machine]);
+      const gate = { bakeMs: 0, healthyWithinMs: 120_000, health: 'none' };
+      const result: RolloutResult = await executeChild('dayuRollout', {
+        workflowId: rolloutWorkflowId(application, uuid4().slice(0, 6)),
+        args: [{ application, version, user: this.#work.user, targets: { nodes: [node] }, canary: 0, gate }],
+        parentClosePolicy: ParentClosePolicy.ABANDON,
+        staticSummary: summary,
+      });
+      if (result.outcome !== 'done' && result.outcome !== 'unchanged')
+        throw new EcsError('NotPossible', `the rollout was ${result.outcome}`);
+    });
+  }
+
+  /** Ends its keepers on all nodes but that of the record. A node that is down does so when it is back. */
+  async releaseOthers({ placed, keepers, up }: Facts): Promise<void> {
+    const release = async (node: string): Promise<void> => {
+      const options = this.step(`end the keeper of ${this.name} on ${node}`);
+      if (up.includes(node))
+        await agentOf(node)
+          .removeApplication.executeWithOptions({ ...options, scheduleToStartTimeout: '10 seconds' }, [
+            { application: applicationOf(this.name) },
+          ])
+          .catch((error) => this.step(describeOrderFailure(node, error)));
+      await quick.releaseMachineNode.executeWithOptions(options, [{ name: this.name, node, holder: this.#work.holder }]);
+    };
+    const others = [...new Set([...placed, ...keepers])].filter((node) => node !== this.machine.node);
+    await CancellationScope.nonCancellable(() => Promise.all(others.map(release)));
+  }
+
+  async untilRunning(summary = `wait until ${this.name} accepts a login`): Promise<KeeperStatus> {
+    return (await long.awaitMachine.executeWithOptions(this.step(summary), [{ machine: this.machine, goal: 'running' }]))!;
+  }
+
+  /** Boots the guest. An earlier guest that still runs somewhere loses the disk, and is killed. @returns what people should know besides */
+  async boot({ engine, node }: Place, { waits = true } = {}): Promise<string> {
+    await CancellationScope.nonCancellable(async () => {
+      await this.change({ wanted: 'running', engine, node, owner: null, moveTo: null, stuck: null });
+      await this.releaseOthers(await this.look());
+      await this.deploy(node);
+    });
+    const problem = waits && (await this.untilRunning()).problem;
+    return problem ? `, but ${problem}` : '';
+  }
+
+  /** Ends the guest and its keeper. @returns what people should know besides */
+  async shutDown({ force = false } = {}): Promise<string> {
+    const { node } = this.machine;
+    await this.change({ wanted: 'stopped', moveTo: null, stuck: null });
+    const facts = await this.look();
+    let status = facts.status ?? null;
+    if (node !== undefined && facts.keepers.includes(node)) {
+      const options = this.step(force ? `cut the power of ${this.name}` : `wait until ${this.name} has shut down`);
+      if (force) await quick.cutMachinePower.executeWithOptions(options, [this.machine]);
+      status = await long.awaitMachine.executeWithOptions(options, [{ machine: this.machine, goal: 'stopped' }]);
+    }
+    await CancellationScope.nonCancellable(async () => {
+      await this.change({ node: null, owner: null });
+      await this.releaseOthers(status ? facts : await this.look());
+    });
+    if (node !== undefined && !status)
+      return `. Its keeper on ${node} did not answer. If the guest still runs there, it is killed when that node is back`;
+    return status?.wasCutOff && !force ? '. It did not shut down by itself, so it has lost what it had not synced' : '';
+  }
+
+  get #named(): Pick<Machine, 'name' | 'id'> {
+    return { name: this.name, id: this.machine.id };
+  }
+}

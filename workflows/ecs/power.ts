@@ -1,0 +1,31 @@
+/** Starts and stops a machine. A stopped one keeps its disk, its address and its ports, and takes no room on a node. */
+import { type MachineResult, plainSchema, stopSchema } from '../../services/ecs/work-contract.ts';
+import { withMachine } from './machine-steps.ts';
+
+export function ecsStart(document: unknown): Promise<MachineResult> {
+  return withMachine(plainSchema, document, async (steps) => {
+    const { name, node, wanted } = steps.machine;
+    const { keepers, status } = await steps.look();
+    if (wanted === 'running' && node !== undefined && keepers.includes(node)) {
+      if (status?.state !== 'running') await steps.untilRunning();
+      return `${name} runs already, on ${node}`;
+    }
+    const place = await steps.choosePlace({ stays: true });
+    // It may be on its way down.
+    if (wanted === 'stopped' && node !== undefined) await steps.shutDown();
+    return `${name} runs on ${place.node}${await steps.boot(place)}`;
+  });
+}
+
+export function ecsStop(document: unknown): Promise<MachineResult> {
+  return withMachine(stopSchema, document, async (steps, { force }) => `${steps.name} is stopped${await steps.shutDown({ force })}`);
+}
+
+/** The machine gets a new keeper too, with the code that its node has now. */
+export function ecsRestart(document: unknown): Promise<MachineResult> {
+  return withMachine(stopSchema, document, async (steps, { force }) => {
+    const place = await steps.choosePlace({ stays: true });
+    const note = await steps.shutDown({ force });
+    return `${steps.name} runs again on ${place.node}${await steps.boot(place)}${note}`;
+  });
+}

@@ -1,0 +1,26 @@
+import { isCancellation, proxyActivities } from '@temporalio/workflow';
+import type { NodeActivities } from '../../activities/index.ts';
+import type { Candidate, ProbedNode } from '../../services/ecs/core/placement.ts';
+import { tuboQueue } from '../../services/fuxi/contract.ts';
+import { rootOf } from '../root-of.ts';
+
+/** Asks each node which guests it can run. One that does not answer can run none. */
+export function probeNodes(nodes: readonly Candidate[]): Promise<ProbedNode[]> {
+  const probe = async (node: Candidate): Promise<ProbedNode> => {
+    const { probeMachineNode } = proxyActivities<Pick<NodeActivities, 'probeMachineNode'>>({
+      taskQueue: tuboQueue(node.id),
+      scheduleToStartTimeout: '10 seconds',
+      startToCloseTimeout: '30 seconds',
+      retry: { maximumAttempts: 1 },
+      summary: `what can ${node.id} run`,
+    });
+    try {
+      return { ...node, ...(await probeMachineNode()) };
+    } catch (error) {
+      if (isCancellation(error)) throw error;
+      const lack = `Tubo did not answer, or is of a version without machines (${rootOf(error).message.slice(0, 60)})`;
+      return { ...node, lacks: { kvm: lack, container: lack, emulation: lack }, models: {} };
+    }
+  };
+  return Promise.all(nodes.map(probe));
+}

@@ -1,0 +1,34 @@
+/** A disk grows while the machine runs. Other processors or memory need a restart. */
+import { formatBytes } from '../../services/base/units.ts';
+import { EcsError, MIB } from '../../services/ecs/contract.ts';
+import { type MachineResult, resizeSchema } from '../../services/ecs/work-contract.ts';
+import { withMachine } from './machine-steps.ts';
+import { long } from './run.ts';
+
+export function ecsResize(document: unknown): Promise<MachineResult> {
+  return withMachine(resizeSchema, document, async (steps, resize) => {
+    const { name, machine: before } = steps;
+    const { cpu = before.cpu, memoryMiB = before.memoryMiB, diskBytes = before.diskBytes } = resize;
+    if (diskBytes < before.diskBytes)
+      throw new EcsError('NotPossible', `a disk cannot shrink, and that of ${name} has ${formatBytes(before.diskBytes)}`);
+    const size = { cpu, memoryMiB, diskBytes };
+    const summary = `${name} has ${cpu} cpu, ${formatBytes(memoryMiB * MIB)} of memory and a disk of ${formatBytes(diskBytes)}`;
+    const isRunning = before.wanted === 'running';
+
+    if (isRunning && (cpu !== before.cpu || memoryMiB !== before.memoryMiB)) {
+      if (!resize.restart)
+        throw new EcsError('NotPossible', `${name} must restart to get other processors or memory; --restart allows that`);
+      const place = await steps.choosePlace({ stays: true, size });
+      await steps.enlarge(size);
+      const note = await steps.shutDown();
+      return `${summary}, and runs on ${place.node}${await steps.boot(place)}${note}`;
+    }
+
+    await steps.enlarge(size);
+    if (!isRunning || resize.diskBytes === undefined) return summary;
+    const problem = await long.growMachineDisk.executeWithOptions(steps.step('grow the disk and the root file system'), [steps.machine]);
+    if (problem)
+      throw new EcsError('GuestFailed', `${summary}, but its root file system has not grown (${problem}). It grows at the next boot`);
+    return summary;
+  });
+}

@@ -1,0 +1,26 @@
+/** Adds or ends a rule about who may reach which port. */
+import { EcsError, OUTSIDE } from '../../services/ecs/contract.ts';
+import { isLoopback, SLIRP } from '../../services/ecs/core/addresses.ts';
+import { hasRule } from '../../services/ecs/core/rules.ts';
+import { routeOf, routesOf } from '../../services/ecs/core/service.ts';
+import { type MachineResult, ruleSchema } from '../../services/ecs/work-contract.ts';
+import { withMachine } from './machine-steps.ts';
+import { long } from './run.ts';
+
+export function ecsRule(document: unknown): Promise<MachineResult> {
+  return withMachine(ruleSchema, document, async (steps, rule) => {
+    const { allow, port, from, to } = rule;
+    const [who, what] = [from ?? steps.name, `${to ?? steps.name}:${port}`];
+    if (!allow && !hasRule(steps.machine, rule))
+      throw new EcsError('NotPossible', `no rule lets ${who} reach ${what}; the rules are in: feitian ecs status ${steps.name}`);
+    const { machine, silent } = await long.changeMachineRule.executeWithOptions(steps.step('record the rule'), [rule]);
+    const late = silent.length > 0 ? `. This is not in force yet for ${silent.join(', ')}, whose keeper does not answer` : '';
+    if (!allow) return `the rule for ${who} to ${what} has ended${late}`;
+    if (from !== OUTSIDE) {
+      const address = to === undefined ? machine.address : isLoopback(to) && SLIRP.node;
+      return `${who} may reach ${what}${address ? `, at ${address}:${port}` : ''}${late}`;
+    }
+    const [closed] = (await steps.look()).closedPorts;
+    return `port ${routesOf(machine)[routeOf(port)]} of the router leads to ${what}${closed ? `, but ${closed}` : ''}${late}`;
+  });
+}

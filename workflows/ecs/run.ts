@@ -1,0 +1,88 @@
+/** What all workflows of machines share: the lock and the progress. */
+import {
+  ActivityCancellationType,
+  ApplicationFailure,
+  CancellationScope,
+  isCancellation,
+  proxyActivities,
+  setCurrentDetails,
+  setHandler,
+  upsertSearchAttributes,
+  workflowInfo,
+} from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { codeBlock } from '../../services/base/code-block.ts';
+import { schemaProblems } from '../../services/base/problems.ts';
+import { applicationOf, EcsError, type Machine } from '../../services/ecs/contract.ts';
+import { type DocumentSchema, type MachineProgress, type MachineResult, namesOf } from '../../services/ecs/work-contract.ts';
+import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
+import { invalidDocument } from '../invalid-document.ts';
+import { progressQuery } from '../long-work.ts';
+import { explained } from '../root-of.ts';
+
+const retry = { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } as const;
+export const quick = proxyActivities<Activities>({
+  startToCloseTimeout: '30 seconds',
+  retry,
+  cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
+});
+/** For what takes as long as the guest or its data need. */
+export const long = proxyActivities<Activities>({
+  startToCloseTimeout: '1 day',
+  heartbeatTimeout: '15 seconds',
+  retry: { ...retry, maximumAttempts: 20 },
+  cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
+});
+
+export interface Work {
+  readonly user: string;
+  readonly holder: { workflowId: string; runId: string };
+  /** The records of the document's machines that exist. */
+  readonly found: readonly Machine[];
+  /** Shows a step. @returns the same for the options of its activity */
+  step(summary: string): { summary: string };
+}
+
+type Outcome = string | Omit<MachineResult, 'machine'>;
+
+/** Runs `act` with the locks of the document's machines. It returns the summary. */
+export async function withLocks<Document extends { machine: string; user: string; count?: number | undefined }>(
+  schema: DocumentSchema<Document>,
+  given: unknown,
+  act: (work: Work, document: Document) => Promise<Outcome>,
+): Promise<MachineResult> {
+  const parsed = schema.safeParse(given);
+  if (!parsed.success) throw invalidDocument('InvalidMachine', schemaProblems(parsed.error));
+  const { machine, user } = parsed.data;
+  const progress: MachineProgress = { machine, phase: 'running', steps: [], startedAtMs: Date.now() };
+  setHandler(progressQuery, () => progress, { description: 'The steps so far' });
+  upsertSearchAttributes([
+    { key: SEARCH_ATTRIBUTE_KEYS.user, value: user },
+    { key: SEARCH_ATTRIBUTE_KEYS.application, value: applicationOf(machine) },
+  ]);
+  const show = (): void =>
+    setCurrentDetails([`Machine **${machine}**: ${progress.phase}`, '', ...codeBlock(progress.steps.join('\n'))].join('\n'));
+  const step = (summary: string): { summary: string } => {
+    progress.steps.push(summary);
+    show();
+    return { summary };
+  };
+  const holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
+  const lock = { names: namesOf(parsed.data), holder };
+  let phase: MachineProgress['phase'] = 'done';
+  try {
+    const found = await quick.lockMachines.executeWithOptions({ summary: `lock ${machine}` }, [lock]);
+    const outcome = await act({ user, holder, found, step }, parsed.data);
+    return { machine, ...(typeof outcome === 'string' ? { summary: outcome } : outcome) };
+  } catch (error) {
+    phase = isCancellation(error) ? 'cancelled' : 'failed';
+    throw error instanceof EcsError
+      ? ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason })
+      : explained(error);
+  } finally {
+    await CancellationScope.nonCancellable(() => quick.unlockMachines.executeWithOptions({ summary: `unlock ${machine}` }, [lock]));
+    Object.assign(progress, { phase, finishedAtMs: Date.now() });
+    upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
+    show();
+  }
+}

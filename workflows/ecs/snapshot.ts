@@ -1,0 +1,45 @@
+/** Makes or removes a snapshot of a machine's disk. */
+import { CancellationScope } from '@temporalio/workflow';
+import { EcsError, snapshotPath } from '../../services/ecs/contract.ts';
+import { type MachineResult, snapshotSchema } from '../../services/ecs/work-contract.ts';
+import { withMachine } from './machine-steps.ts';
+import { long, quick } from './run.ts';
+
+const SNAPSHOTS_MAX = 200;
+
+export function ecsSnapshot(document: unknown): Promise<MachineResult> {
+  return withMachine(snapshotSchema, document, async (steps, { snapshot = timeName(), remove }) => {
+    const { name, snapshots, diskBytes } = steps.machine;
+    const path = snapshotPath(steps.machine, snapshot);
+    const others = snapshots.filter((each) => each.name !== snapshot);
+    const removeFile = (skipTrash: boolean) =>
+      quick.removeMachineFile.executeWithOptions({ summary: 'remove the file' }, [{ path, skipTrash }]);
+    if (remove) {
+      if (others.length === snapshots.length)
+        throw new EcsError('UnknownSnapshot', `${name} has no snapshot ${snapshot}; see: feitian ecs status ${name}`);
+      await CancellationScope.nonCancellable(() => steps.change({ snapshots: others }).then(() => removeFile(false)));
+      return `${name}@${snapshot} is removed`;
+    }
+    if (others.length < snapshots.length)
+      throw new EcsError('SnapshotExists', `there is a snapshot ${name}@${snapshot} already; choose another name`);
+    if (snapshots.length >= SNAPSHOTS_MAX)
+      throw new EcsError('NotPossible', `a machine can have ${SNAPSHOTS_MAX} snapshots; remove one first`);
+
+    // A workflow that was terminated may have left a file of this name, with older data.
+    await removeFile(true);
+    try {
+      const unsynced = await long.cloneMachineDisk.executeWithOptions(steps.step('clone the disk'), [
+        { source: { machine: name }, to: path, bytesMax: diskBytes },
+      ]);
+      await steps.enlarge({ snapshots: [...snapshots, { name: snapshot, bytes: diskBytes, atMs: Date.now() }] });
+      const note = unsynced ? `. The guest could not sync first (${unsynced}), so it is as after a power cut` : '';
+      return { snapshot, summary: `${name}@${snapshot} is made${note}` };
+    } catch (error) {
+      await CancellationScope.nonCancellable(() => removeFile(true));
+      throw error;
+    }
+  });
+}
+
+/** Such as `20260131-103000`, in UTC. */
+const timeName = (): string => new Date().toISOString().replace(/[-:]/g, '').replace('T', '-').slice(0, 15);
