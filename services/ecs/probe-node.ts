@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
 import { runProgram } from '../base/run-program.ts';
-import type { Engine } from './contract.ts';
+import { type Engine, MIB } from './contract.ts';
 import { acceleratorOf, QEMU } from './core/qemu-arguments.ts';
 import { isRoot, NAMESPACES, TOOLS_PATH } from './keeper/sandbox.ts';
 import type { NodeAbilities } from './keeper-contract.ts';
@@ -90,7 +90,8 @@ async function kvmProblem(): Promise<string | undefined> {
 /** Boots a guest that only switches itself off. In some virtual machines /dev/kvm exists, but its guests hang. */
 export async function bootProblem(engine: Engine): Promise<string | undefined> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-probe-'));
-  const sector = Buffer.alloc(64 * 1024);
+  // The BIOS does not boot much smaller disks.
+  const sector = Buffer.alloc(MIB);
   sector.set([0xb0, 0x15, 0xe6, 0xf4]); // mov al, 21; out 0xf4, al
   sector.set([0x55, 0xaa], 510);
   const filename = join(directory, 'disk');

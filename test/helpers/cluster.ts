@@ -12,7 +12,7 @@ import { connectClient } from '../../infra/temporal/connect.ts';
 import { newId } from '../../services/base/ids.ts';
 import { DAYU_MASTER_SERVICE, dayuMasterService } from '../../services/dayu/contract.ts';
 import { FAILED_JOBS_DIRECTORY, FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
-import type { ServiceClient } from '../../services/kuafu/contract.ts';
+import type { KuafuClient, ServiceClient } from '../../services/kuafu/contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { createPangu } from '../../services/pangu/client.ts';
@@ -26,6 +26,7 @@ export interface TestCluster {
   temporal: Client;
   pangu: PanguClient;
   nuwa: NuwaClient;
+  kuafu: KuafuClient;
   dayuMaster: ServiceClient<typeof dayuMasterService>;
   submit(document: unknown, workflowId?: string): Promise<WorkflowHandle>;
   /** A rollout of the example service; `more` are fields of its document. */
@@ -47,6 +48,7 @@ export async function openCluster(options: Partial<Parameters<typeof startCluste
     temporal,
     pangu,
     nuwa: member.nuwa,
+    kuafu: member.kuafu,
     dayuMaster: member.kuafu.service(dayuMasterService, `nuwa://${info.name}/${DAYU_MASTER_SERVICE}/`),
     rollOut: (version, more = {}, workflowId = newId('rollout')) =>
       temporal.workflow.start('dayuRollout', {

@@ -27,7 +27,7 @@ export function seedOf({ name, id, address, keys }: Facts, { host, login }: Mach
     disable_root: false,
     users: [{ name: 'root', ssh_authorized_keys: [login.public, ...keys] }],
     ssh_keys: { ed25519_private: host.private, ed25519_public: host.public },
-    ssh_genkeytypes: [],
+    ssh_genkeytypes: ['ed25519'],
     manage_etc_hosts: 'localhost',
     bootcmd: [['cloud-init-per', 'instance', 'forget-logins', 'sh', '-c', FORGET_LOGINS]],
   };

@@ -1,6 +1,6 @@
 /** A virtual machine: QEMU, without any rights. If the keeper is root, QEMU has a user of its own. */
 import { once } from 'node:events';
-import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { memoryOfProcess, statFields } from '../../base/process.ts';
 import { seedOf } from '../core/first-boot.ts';
@@ -19,6 +19,13 @@ export interface Vm extends Guest {
 /** The directory in the sandbox in which QEMU can make sockets. */
 export const QEMU_DIRECTORY = 'qemu';
 const TICKS_PER_SECOND = 100;
+
+/** Gives a user the two devices that QEMU needs, only inside of the sandbox. */
+const OWN_DEVICES = `mkdir "$1"; mount -t tmpfs tmpfs "$1"
+for device in /dev/net/tun /dev/kvm; do
+  [ -e $device ] || continue
+  own=$1/\${device##*/}; cp -R $device "$own"; chown "$2" "$own"; mount --bind "$own" $device
+done`;
 
 /** Runs in the guest. growpart exits with 1 if there is nothing to do. */
 const GROW = `set -e
@@ -82,11 +89,11 @@ export async function startVm({ machine, keys, boot, sandbox, show, serveDisk }:
   };
 }
 
-/** The start of a command line. */
-async function withoutRights({ user }: Sandbox): Promise<string[]> {
+/** @returns the start of a command line */
+async function withoutRights(sandbox: Sandbox): Promise<string[]> {
+  const { user } = sandbox;
   const drop = ['setpriv', '--no-new-privs', '--inh-caps=-all', '--bounding-set=-all'];
   if (user === undefined) return drop;
-  const devices = await Promise.all(['/dev/kvm', '/dev/net/tun'].map((path) => stat(path).catch(() => undefined)));
-  const groups = devices.flatMap((device) => device?.gid || []);
-  return [...drop, `--reuid=${user}`, `--regid=${user}`, groups.length > 0 ? `--groups=${groups}` : '--clear-groups'];
+  await sandbox.run(['sh', '-ec', OWN_DEVICES, 'sh', sandbox.at('devices'), String(user)]);
+  return [...drop, `--reuid=${user}`, `--regid=${user}`, '--clear-groups'];
 }

@@ -1,0 +1,76 @@
+import { describe, expect, test } from 'vitest';
+import { ENGINES } from '../../../../services/ecs/contract.ts';
+import { enginesAfter, enginesFor, type ProbedNode, place, type Wanted } from '../../../../services/ecs/core/placement.ts';
+
+const node = (id: string, rack: string, more: Partial<ProbedNode> = {}): ProbedNode => ({
+  id,
+  rack,
+  room: 9,
+  usedMiB: 0,
+  lacks: {},
+  models: {},
+  ...more,
+});
+const wanted = (more: Partial<Wanted> = {}): Wanted => ({ engines: ENGINES, count: 1, cpu: 1, memoryMiB: 1024, siblings: [], ...more });
+const noKvm = { lacks: { kvm: 'there is no /dev/kvm' } };
+
+describe('the engine', () => {
+  test('is KVM if any node has it, else a container, else emulation', () => {
+    expect(place([node('a', 'r', noKvm), node('b', 'r')], wanted())).toEqual({ engine: 'kvm', nodes: ['b'] });
+    expect(place([node('a', 'r', noKvm)], wanted()).engine).toBe('container');
+    expect(place([node('a', 'r', { lacks: { kvm: 'no', container: 'no' } })], wanted()).engine).toBe('emulation');
+  });
+
+  test('is not made worse because the better nodes are full', () => {
+    const nodes = [node('a', 'r', noKvm), node('b', 'r', { room: 0, problem: 'drained' })];
+    expect(() => place(nodes, wanted())).toThrow('there is no room with 1 cpu and 1.3 GiB of memory on b (drained)');
+  });
+
+  test('follows from the disk, and from what was asked for', () => {
+    expect(enginesFor('x', { isBootable: true, root: {} }, 'vm')).toEqual(['kvm', 'emulation']);
+    expect(enginesFor('x', { isBootable: false, root: {} }, undefined)).toEqual(['container']);
+    expect(() => enginesFor('x', { isBootable: false, root: {} }, 'vm')).toThrow('x has no boot loader');
+    expect(() => enginesFor('x', { isBootable: true }, 'container')).toThrow('x has no ext4 file system');
+  });
+
+  test('of a machine can get better at a boot, but never worse', () => {
+    expect(ENGINES.map(enginesAfter)).toEqual([['kvm'], ['container'], ['kvm', 'emulation']]);
+  });
+
+  test('that no node has is refused with what each node lacks', () => {
+    const nodes = [
+      node('a', 'r', { lacks: { kvm: 'no device', container: 'no root' } }),
+      node('b', 'r', { lacks: { kvm: 'no QEMU', container: 'no root' } }),
+    ];
+    expect(() => place(nodes, wanted({ engines: ['kvm', 'container'] }))).toThrow(
+      'ProgramMissing: no node can run it. For a vm with KVM: on a, no device; on b, no QEMU. For a container: no root.',
+    );
+  });
+});
+
+describe('the nodes', () => {
+  const nodes = [node('a', 'r1'), node('b', 'r1'), node('c', 'r2', { usedMiB: 5_000 }), node('d', 'r3', { room: 1 })];
+
+  test('of a group are in different racks first, and then different nodes', () => {
+    expect(place(nodes, wanted({ count: 3 })).nodes).toEqual(['a', 'd', 'c']);
+    expect(place(nodes, wanted({ count: 6 })).nodes).toEqual(['a', 'd', 'c', 'b', 'c', 'a']);
+  });
+
+  test('avoid the racks of the rest of the group', () => {
+    const siblings = [
+      { node: 'a', rack: 'r1' },
+      { node: 'd', rack: 'r3' },
+    ];
+    expect(place(nodes, wanted({ siblings })).nodes).toEqual(['c']);
+  });
+
+  test('must have room for the whole group', () => {
+    expect(() => place([node('a', 'r', { room: 2 })], wanted({ count: 3 }))).toThrow('there is room for 2 of 3 machines');
+  });
+
+  test('of a running vm have its model', () => {
+    const models = [node('a', 'r', { models: { kvm: 'old' } }), node('b', 'r', { models: { kvm: 'new' } })];
+    expect(place(models, wanted({ model: 'new' })).nodes).toEqual(['b']);
+    expect(() => place(models, wanted({ model: 'other' }))).toThrow('the same QEMU and processor');
+  });
+});

@@ -1,0 +1,32 @@
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { QEMU } from '../../../services/ecs/core/qemu-arguments.ts';
+import { bootProblem } from '../../../services/ecs/probe-node.ts';
+import { skipWithout } from '../../helpers/programs.ts';
+
+const MODULE = new URL('../../../services/ecs/probe-node.ts', import.meta.url).href;
+
+/** Asks in a process whose QEMU is this shell script. */
+async function problemWith(qemu: string): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'feitian-test-probe-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, QEMU), `#!/bin/sh\n${qemu}\n`, { mode: 0o755 });
+  const program = `console.log(await (await import(${JSON.stringify(MODULE)})).bootProblem('kvm'))`;
+  const env = { ...process.env, PATH: `${directory}:${process.env.PATH}` };
+  return (await promisify(execFile)(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', program], { env })).stdout.trim();
+}
+
+describe('the trial boot', () => {
+  test.skipIf(skipWithout(QEMU, 'a trial boot'))('succeeds with a QEMU that works', async () => {
+    await expect.poll(() => bootProblem('emulation')).toBeUndefined();
+  });
+
+  test('fails with a guest that hangs, and with a QEMU that ends before its guest has run', async () => {
+    const problems = await Promise.all(['exec sleep 600', 'echo "failed to initialize kvm" >&2; exit 1', 'exit 0'].map(problemWith));
+    expect(problems).toEqual(['still running after 5 s', 'failed to initialize kvm', 'it ended before it had booted']);
+  });
+});
