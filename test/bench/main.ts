@@ -31,6 +31,7 @@ interface Bench {
 
 const BENCHES: Record<string, () => Promise<Bench>> = {
   batch: () => import('./batch.ts'),
+  ecs: () => import('./ecs.ts'),
   faults: () => import('./faults.ts'),
   job: () => import('./job.ts'),
   jobs: () => import('./jobs.ts'),

@@ -1,5 +1,4 @@
 import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -64,7 +63,7 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
     test('a guest reaches neither the files nor the ports of its node, until a rule opens one', async () => {
       const server = createServer((socket) => socket.on('error', () => {}).end('a port of the node\n'));
       const port = (await listenAt(server, '127.0.0.1:0')).split(':')[1]!;
-      onTestFinished(() => once(server.close(), 'close'));
+      onTestFinished(() => void server.close());
       expect(await greeting('dev', '10.0.2.2', port)).toContain('Connection refused');
       expect(
         await ssh(

@@ -74,7 +74,7 @@ export const ecsVmSuite = (cluster: () => TestCluster) =>
       const [machine, boot] = [await record('vm'), await bootOf('vm')];
       await ssh('vm', 'date -s "-1 hour"');
       expect(await feitian('fuxi', 'drain', machine.node!)).toContain('the machine vm moves away while it runs');
-      onTestFinished(() => feitian('fuxi', 'undrain', machine.node!));
+      onTestFinished(async () => void (await feitian('fuxi', 'undrain', machine.node!)));
       await until('the move', async () => (await record('vm')).node !== machine.node, 300_000);
       await cluster().temporal.workflow.getHandle('ecs-vm').result();
       expect([await bootOf('vm'), pidsOf(machine)]).toEqual([boot, []]);
@@ -89,7 +89,7 @@ export const ecsVmSuite = (cluster: () => TestCluster) =>
           .filter((id) => id !== node),
         node!,
       ];
-      onTestFinished(() => Promise.all(nodes.map((id) => feitian('fuxi', 'undrain', id))));
+      onTestFinished(async () => void (await Promise.all(nodes.map((id) => feitian('fuxi', 'undrain', id)))));
       for (const id of nodes) await feitian('fuxi', 'drain', id);
       const problem = await until('the reason', async () => (await status('vm')).problems[0]);
       expect(problem).toMatch(new RegExp(`^it stays on ${node}, which is drained: there is no room`));

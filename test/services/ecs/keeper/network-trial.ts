@@ -1,0 +1,39 @@
+/**
+ * Run by network.test.ts in a network namespace without any way out. It is the node, and has all addresses that are tried. The guest is one more namespace.
+ * Prints what the guest reaches.
+ */
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { BRIDGE, Network } from '../../../../services/ecs/keeper/network.ts';
+import { childOf, Sandbox } from '../../../../services/ecs/keeper/sandbox.ts';
+
+const OWN = { public: '203.0.113.5', cluster: '203.0.113.6', private: '192.168.7.1', linkLocal: '169.254.7.7', shared: '100.64.7.1' };
+const TARGETS = { ...OWN, node: '10.0.2.2', gateway: '10.99.0.1', machine: '10.99.0.6' };
+const commands = ['link set lo up', ...Object.values(OWN).map((address) => `address add ${address}/32 dev lo`)];
+execFileSync('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n` });
+for (const port of [80, 81]) await once(createServer((socket) => socket.on('error', () => {}).end()).listen(port, '0.0.0.0'), 'listening');
+
+const facts = { address: '10.99.0.2', hosts: [OWN.cluster], reaches: [], links: [] };
+const sandbox = await Sandbox.open();
+const network = await Network.open(sandbox, facts);
+const holder = sandbox.start(['unshare', '--net', 'sh', '-c', 'echo $$; read -r _']);
+const [inside] = await once(holder.process.stdout, 'data');
+const guest = await childOf(holder.process.pid!);
+await sandbox.run(['ip', '-batch', '-'], `link add name one master ${BRIDGE} up type veth peer name two netns ${Number(inside)}\n`);
+await sandbox.run(['ip', '-batch', '-'], 'address add 10.99.0.2/30 dev two\nlink set two up\nroute add default via 10.99.0.1\n', guest);
+
+async function reached(port: number): Promise<string[]> {
+  const tries = Object.entries(TARGETS).map(([name, address]) => `timeout 20 bash -c ': </dev/tcp/${address}/${port}' && echo ${name}`);
+  return (await text(sandbox.start(['sh', '-c', tries.join('\n')], guest).process.stdout)).split('\n').filter(Boolean);
+}
+
+const withoutRules = await reached(80);
+const reaches = ['192.168.7.0/24', '127.0.0.1'].map((each) => ({ network: each, port: 80 }));
+await network.filter({ ...facts, reaches, links: [{ address: TARGETS.machine, port: 80, keeperPort: 81 }] });
+const [withRules, otherPort] = [await reached(80), await reached(81)];
+await network.filter({ ...facts, reaches: [{ network: '0.0.0.0/0', port: 80 }] });
+console.log(JSON.stringify({ withoutRules, withRules, otherPort, withAll: await reached(80) }));
+await sandbox.close();
+process.exit();
