@@ -48,7 +48,7 @@ export const ecsVmSuite = (cluster: () => TestCluster) =>
       viewer.destroy();
       child.kill('SIGINT');
       expect((await ended).code).toBe(130);
-      const nuwa = new URL(cluster().cluster.info.nuwa.kuafu[0]!).port;
+      const nuwa = cluster().cluster.info.nuwa.kuafu[0]!.split(':').at(-1);
       expect(await ssh('vm', `(: </dev/tcp/10.0.2.2/${nuwa}) 2>&1 | head -1`)).toContain('Connection refused');
     });
 
@@ -103,7 +103,8 @@ export const ecsVmSuite = (cluster: () => TestCluster) =>
       await ecs('stop', 'vm', '--force');
       const file = join(dirname(cluster().dir), 'vm.raw');
       await ecs('export', 'vm', file);
-      const root = `${file}?offset=${1024 * 1024}`;
+      const root = `${file}.root`;
+      execFileSync('dd', [`if=${file}`, `of=${root}`, 'bs=1M', 'skip=1', 'conv=sparse', 'status=none']);
       // The first run replays the journal.
       spawnSync('/sbin/e2fsck', ['-p', '-E', 'journal_only', root]);
       const { stdout } = spawnSync('/sbin/e2fsck', ['-fn', root], { encoding: 'utf8' });

@@ -13,9 +13,9 @@ export interface QemuPaths {
   seed: string;
 }
 
-/** Current distributions need x86-64-v2. Newer processors are slower to emulate, and on Intel's the guest would guard against Meltdown. */
+/** Current distributions need x86-64-v2. Newer processors are slower to emulate, and on Intel's the guest would guard against Meltdown. Translated code could take 1 GiB. */
 export const acceleratorOf = (engine: Boot['engine']): string[] =>
-  engine === 'kvm' ? ['-accel', 'kvm', '-cpu', 'host'] : ['-accel', 'tcg', '-cpu', 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt'];
+  engine === 'kvm' ? ['-accel', 'kvm', '-cpu', 'host'] : ['-accel', 'tcg,tb-size=128', '-cpu', 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt'];
 
 /** QEMU can't grow an NBD device. So the guest's disk is a `raw` node, below which the keeper puts a new NBD node for each size. */
 export const nbdNodeOf = (socket: string, bytes: number) => ({
