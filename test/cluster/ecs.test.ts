@@ -13,9 +13,13 @@ import { ecsVmSuite } from './ecs-vm.suite.ts';
 
 const { lacks } = await probeNode();
 if (lacks.container) console.warn(`skipped: machines as containers, since ${lacks.container}`);
-if (lacks.emulation) console.warn(`skipped: virtual machines, since ${lacks.emulation}`);
+/** Without KVM, the tests of a vm take ten minutes. */
+const noVm = process.env.FEITIAN_TEST_EMULATION
+  ? lacks.emulation
+  : lacks.kvm && `${lacks.kvm}; FEITIAN_TEST_EMULATION=1 runs them without KVM`;
+if (noVm) console.warn(`skipped: virtual machines, since ${noVm}`);
 
-describe.skipIf((lacks.container && lacks.emulation) || skipWithout('mmdebstrap', 'machines'))('machines', { timeout: 900_000 }, () => {
+describe.skipIf((lacks.container && noVm) || skipWithout('mmdebstrap', 'machines'))('machines', { timeout: 900_000 }, () => {
   let test: TestCluster;
   let place: string;
   beforeAll(async () => {
@@ -32,5 +36,5 @@ describe.skipIf((lacks.container && lacks.emulation) || skipWithout('mmdebstrap'
   const cluster = (): TestCluster => test;
   if (!lacks.container) ecsContainersSuite(cluster);
   if (!lacks.container) ecsFaultsSuite(cluster);
-  if (!lacks.emulation) ecsVmSuite(cluster);
+  if (!noVm) ecsVmSuite(cluster);
 });
