@@ -1,39 +1,44 @@
 import { execFileSync } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
 import { cpus } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
+import temporal from '@temporalio/proto';
+import { inParallel } from '../../services/base/in-parallel.ts';
 import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
+import { feitian } from '../infra/feitian.ts';
 import type { BenchOptions, Row } from './main.ts';
+import { figuresOf, mibByPart, msByPart } from './parts-of-cluster.ts';
+import { putInput, SMALL_JOBS } from './small-jobs.ts';
+
+type Say = BenchOptions['say'];
 
 /**
- * What small jobs and short instances cost. Beside them, as a measure for the machine: starts of Node and of `true`, two at a time. Processor time is that of the
- * whole machine, so run nothing else.
+ * What an idle cluster, small jobs and short instances cost. Beside them, as a measure for the machine: starts of Node and of `true`, two at a time.
+ * `--only`: some of the parts below, or how many word counts to submit at once.
+ *
+ * To profile a part: NODE_OPTIONS=--perf-basic-prof perf record -a -g -- npm run bench -- jobs --only modules; perf report --no-children
  */
-export async function run({ quick, say, only }: BenchOptions): Promise<Row[]> {
+export async function run({ quick, say, only = 'idle,single,commands,modules,instances,mixed' }: BenchOptions): Promise<Row[]> {
   const cluster = await openCluster();
+  const jobs = quick ? 20 : 100;
+  const parts: Record<string, () => Promise<Row>> = {
+    idle: () => idle(cluster, quick ? 10 : 30, say),
+    single: () => singleJobs(cluster, say),
+    commands: () => manyJobs(cluster, 'commands', jobs, say),
+    modules: () => manyJobs(cluster, 'modules', jobs, say),
+    instances: () => shortInstances(cluster, quick ? 500 : 10_000, say),
+    mixed: () => mixedJobs(cluster, 10 * jobs, say),
+  };
   try {
-    // `only`: how many jobs to submit at once.
-    if (only) return [await manyJobs(cluster, Number(only), say)];
-    const jobs = quick ? 20 : 100;
-    say('one job after the other …');
-    await timed(() => runJob(cluster, command('warm-up')));
-    const single: number[] = [];
-    for (let i = 0; i < 11; i++) single.push((await timed(() => runJob(cluster, command(`single-${i}`)))).ms);
-    single.sort((a, b) => a - b);
-
-    const many = await manyJobs(cluster, jobs, say);
-    say(`${jobs} starts of Node …`);
-    const node = await timed(async () => {
-      execFileSync('xargs', ['-P2', '-n1', process.execPath, '-e'], { input: '0\n'.repeat(jobs) });
-    });
-    const instances = await shortInstances(cluster, quick ? 500 : 10_000, say);
+    await putInput(cluster);
+    if (Number(only) > 0) return [await manyJobs(cluster, 'commands', Number(only), say)];
+    const unknown = only.split(',').find((name) => !Object.hasOwn(parts, name));
+    if (unknown) throw new Error(`there is no part ${unknown}; the parts are ${Object.keys(parts).join(', ')}`);
+    const rows: Row[] = [];
+    for (const name of only.split(',')) rows.push(await parts[name]!());
+    const node = await timed(async () => execFileSync('xargs', ['-P2', '-n1', process.execPath, '-e'], { input: '0\n'.repeat(jobs) }));
     return [
-      instances,
-      {
-        what: 'a job of one small command',
-        figures: { 'seconds, median': single[5]! / 1000, 'seconds, slowest of 11': single[10]! / 1000 },
-      },
-      many,
+      ...rows,
       { what: `${jobs} starts of Node`, figures: { seconds: node.ms / 1000, 'processor seconds each': node.cpuMs / 1000 / jobs } },
     ];
   } finally {
@@ -41,39 +46,77 @@ export async function run({ quick, say, only }: BenchOptions): Promise<Row[]> {
   }
 }
 
-async function manyJobs(cluster: TestCluster, jobs: number, say: (line: string) => void): Promise<Row> {
-  for (let i = 0; i < jobs; i++)
-    await cluster.pangu.writeFile(`/bench/text-${i}`, `to be or not to be ${i}\n`.repeat(1_000), { parents: true });
-  say(`${jobs} word counts at once …`);
+async function idle(cluster: TestCluster, seconds: number, say: Say): Promise<Row> {
+  say('an idle cluster …');
+  // Processes compile and collect garbage for a while after their start.
+  await delay(1_000 * seconds);
+  const used = await msByPart(cluster, seconds, () => delay(1_000 * seconds));
+  return {
+    what: 'an idle cluster',
+    figures: { ...figuresOf('processor ms each second', used), ...figuresOf('MiB', await mibByPart(cluster)) },
+  };
+}
+
+async function singleJobs(cluster: TestCluster, say: Say): Promise<Row> {
+  say('one job after the other …');
+  await runJob(cluster, SMALL_JOBS.one());
+  const times: number[] = [];
+  for (let i = 0; i < 11; i++) times.push((await timed(() => runJob(cluster, SMALL_JOBS.one()))).ms / 1_000);
+  times.sort((a, b) => a - b);
+  return { what: 'a job of one small command', figures: { 'seconds, median': times[5]!, 'seconds, slowest of 11': times[10]! } };
+}
+
+async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs: number, say: Say): Promise<Row> {
+  say(`${jobs} word counts with ${kind} at once …`);
   const ended: WorkflowHandle[] = [];
-  let firstMs: number | undefined;
+  const seconds: number[] = [];
   const startedMs = performance.now();
-  const all = await timed(() =>
-    Promise.all(
-      Array.from({ length: jobs }, async (_, i) => {
-        ended.push(await runJob(cluster, wordCount(i)));
-        firstMs ??= performance.now() - startedMs;
-      }),
+  const runOne = async (): Promise<void> => {
+    ended.push(await runJob(cluster, SMALL_JOBS[kind]()));
+    seconds.push((performance.now() - startedMs) / 1_000);
+  };
+  const used = await msByPart(cluster, jobs, () => Promise.all(Array.from({ length: jobs }, runOne)));
+  const events = (await ended[jobs >> 1]!.fetchHistory()).events!;
+  const { EVENT_TYPE_WORKFLOW_TASK_COMPLETED } = temporal.temporal.api.enums.v1.EventType;
+  return {
+    what: `${jobs} small word counts with ${kind} at once`,
+    figures: {
+      'seconds until all are done': seconds.at(-1)!,
+      'seconds until the first is done': seconds[0]!,
+      'places off the order of submission, mean': await placesOffOrder(ended),
+      'events of one': events.length,
+      'workflow tasks of one': events.filter(({ eventType }) => eventType === EVENT_TYPE_WORKFLOW_TASK_COMPLETED).length,
+      ...figuresOf('processor ms a job', used),
+    },
+  };
+}
+
+/** As many jobs as a busy hour has, without its pauses: all kinds, from five users and quota groups, ten at a time. */
+async function mixedJobs(cluster: TestCluster, jobs: number, say: Say): Promise<Row> {
+  say(`${jobs} jobs of all kinds …`);
+  const [kinds, groups] = [Object.values(SMALL_JOBS), ['ads', 'maps', 'mail', 'search', 'shop']];
+  for (const group of groups) await feitian(['fuxi', 'queue', 'set', group, '--dir', cluster.dir]);
+  const documents = Array.from({ length: jobs }, (_, i) => {
+    const group = groups[i % groups.length];
+    return { ...kinds[i % kinds.length]!(), user: group, quotaGroup: group };
+  });
+  const startedMs = performance.now();
+  const used = await msByPart(cluster, jobs, () =>
+    inParallel(
+      documents,
+      10,
+      () => true,
+      async (document) => void (await runJob(cluster, document)),
     ),
   );
-  // Of all masters and the worker, which share a process here.
-  const { pid } = cluster.cluster.info.processes.find(({ role }) => role === 'masters')!;
-  const peakKib = Number(/^VmHWM:\s+(\d+)/m.exec(await readFile(`/proc/${pid}/status`, 'utf8'))![1]);
   return {
-    what: `${jobs} small word counts at once`,
-    figures: {
-      'seconds until all are done': all.ms / 1000,
-      'seconds until the first is done': (firstMs ?? 0) / 1000,
-      'processor seconds a job': all.cpuMs / 1000 / jobs,
-      'places off the order of submission, mean': await placesOffOrder(ended),
-      'MiB of masters and worker, at most': peakKib / 1024,
-    },
+    what: `${jobs} jobs of ${kinds.length} kinds from ${groups.length} groups`,
+    figures: { seconds: (performance.now() - startedMs) / 1_000, ...figuresOf('processor ms a job', used) },
   };
 }
 
 /** Instances that do nothing, and such that sleep for a second: how much of the containers' time is the programs'. */
 async function shortInstances(cluster: TestCluster, count: number, say: (line: string) => void): Promise<Row> {
-  await cluster.pangu.writeFile('/bench/idle.mjs', 'export const idle = { run() {} };', { parents: true });
   const rateOf = async (instances: number, run: object): Promise<{ perSecond: number; ms: number; attemptMs: number }> => {
     const document = { name: 'short', tasks: { work: { run, instances, backup: { enabled: false } } } };
     let attemptMs = 0;
@@ -102,21 +145,6 @@ async function shortInstances(cluster: TestCluster, count: number, say: (line: s
     },
   };
 }
-
-const command = (name: string): object => ({ name, tasks: { work: { run: { command: ['true'] } } } });
-
-const wordCount = (i: number): object => ({
-  name: `count-${i}`,
-  tasks: {
-    map: { run: { command: ['tr', '-s', ' ', '\n'] } },
-    reduce: { run: { command: ['uniq', '-c'] }, instances: 1 },
-  },
-  pipes: [
-    { source: { filePattern: `pangu://local/bench/text-${i}` }, destination: { accessPoint: 'map:input' } },
-    { source: { accessPoint: 'map:output' }, destination: { accessPoint: 'reduce:input' }, shuffle: 'hash' },
-    { source: { accessPoint: 'reduce:output' }, destination: { filePattern: `pangu://local/bench/counts/${i}` } },
-  ],
-});
 
 async function runJob(cluster: TestCluster, document: object): Promise<WorkflowHandle> {
   const handle = await cluster.submit(document);

@@ -1,30 +1,37 @@
-/** Loads a module program once per runner. So the module's state is shared by all attempts that run in the container. */
+/** Loads a module program once for each task in a container. So the module's state is shared by the attempts of that task which run there. */
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../base/errors.ts';
-import type { PanguClient } from '../../pangu/contract.ts';
 import { FuxiError, type TaskInput } from '../contract.ts';
 import type { MapProgram, ModuleProgram, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { importModule } from './import-module.cjs';
-import { findModule, type ProgramPlaces } from './program-files.ts';
+import type { RunnerServices } from './parts.ts';
+import { compilePlain } from './plain-module.ts';
+import { findModule } from './program-files.ts';
 import { withoutTypes } from './without-types.ts';
 
 /** The function that a program must have for each kind of input. */
 const WANTED = { files: 'map', shuffle: 'reduce', none: 'run' } as const satisfies Record<TaskInput['kind'], string>;
+const INPUTS = { files: 'files to read', shuffle: 'a shuffle to read', none: 'no input' };
 
-/** `module`: `<file>#<export>`. */
+export type LoadedProgram = Partial<MapProgram & ReduceProgram & SourceProgram>;
+
+/** `module`: `<file>#<export>`. `variables`: of the job. Errors: ProgramNotFound, ProgramFailed, NeedsNewRunner. */
 export async function loadModule(
   module: string,
   input: TaskInput['kind'],
-  places: ProgramPlaces,
-  pangu: () => Promise<PanguClient>,
-): Promise<Partial<MapProgram & ReduceProgram & SourceProgram>> {
+  variables: Record<string, string>,
+  services: RunnerServices,
+): Promise<LoadedProgram> {
   const hash = module.lastIndexOf('#');
   if (hash <= 0) throw new FuxiError('ProgramNotFound', `${module} must name an export, as in wordcount.ts#map`);
   const name = module.slice(hash + 1);
-  const file = await findModule(module.slice(0, hash), places, pangu);
+  const { places, tmpDirectory, fence, history } = services;
+  const file = await findModule(module.slice(0, hash), places, services.pangu);
+  const plain = fence ? undefined : await compilePlain(file, places.fetched);
+  history.takeModule(plain ? 'plain' : 'other');
   let exports: Record<string, unknown>;
   try {
-    exports = await importModule(pathToFileURL(await loadableOnce(file, places.fetched)).href);
+    exports = plain ? plain({ ...process.env, ...variables, TMPDIR: tmpDirectory }) : await importAny(file, variables, services);
   } catch (error) {
     throw new FuxiError('ProgramFailed', `${module} could not be loaded: ${messageOf(error)}`, { cause: error });
   }
@@ -32,7 +39,7 @@ export async function loadModule(
   if (typeof program !== 'object' || program === null)
     throw new FuxiError(
       'ProgramNotFound',
-      `${file} exports no program "${name}"; it exports ${Object.keys(exports).join(', ') || 'nothing'}`,
+      `${file} exports no program "${name}"; it exports ${Object.keys(exports).sort().join(', ') || 'nothing'}`,
     );
   const wanted = WANTED[input];
   if (typeof (program as Record<string, unknown>)[wanted] !== 'function')
@@ -40,23 +47,24 @@ export async function loadModule(
   return program as Partial<ModuleProgram>;
 }
 
-/** Cached by program, because every attempt of a container needs it. */
-const loadables = new Map<string, Promise<string>>();
-
-function loadableOnce(file: string, directory: string): Promise<string> {
-  const known = loadables.get(file) ?? loadable(file, directory);
-  loadables.set(file, known);
-  return known;
+async function importAny(
+  file: string,
+  variables: Record<string, string>,
+  { places, tmpDirectory }: RunnerServices,
+): Promise<Record<string, unknown>> {
+  Object.assign(process.env, variables);
+  const exports = await importModule(pathToFileURL(await loadable(file, places.fetched)).href);
+  // Only now, because the TypeScript loader keeps a cache in the machine's own TMPDIR, which all containers share.
+  process.env.TMPDIR = tmpDirectory;
+  return exports;
 }
 
 /** The compiled runner can't read TypeScript. It loads the TypeScript loader only for programs that need it, because that takes time. */
 async function loadable(file: string, directory: string): Promise<string> {
   if (!/\.[mc]?tsx?$/.test(file) || process.execArgv.includes('--import')) return file;
-  const plain = await withoutTypes(file, directory);
-  if (plain) return plain;
+  const stripped = await withoutTypes(file, directory);
+  if (stripped) return stripped;
   const { register } = await importModule('tsx/esm/api');
   (register as () => unknown)();
   return file;
 }
-
-const INPUTS = { files: 'files to read', shuffle: 'a shuffle to read', none: 'no input' };

@@ -1,6 +1,6 @@
 /**
  * The runner is the process of one container. Tubo starts it as the leader of its own process group, and sends it one attempt at a time over
- * the IPC channel. It is reused for many attempts of one task. To stop an attempt, Tubo kills the whole group.
+ * the IPC channel. It is reused for many attempts. To stop an attempt, Tubo kills the whole group.
  *
  * The runner must not outlive Tubo, so it kills its group when the channel closes. A program that blocks the event loop would delay that, so
  * a separate shell process does the same (see guard.ts).
@@ -16,6 +16,7 @@ import { AttemptLog } from './attempt-log.ts';
 import { attemptFailure, storageFailure } from './failures.ts';
 import { GivenFiles } from './given-files.ts';
 import { guardGroup, killOwnGroup } from './guard.ts';
+import { NeedsNewRunner, RunnerHistory } from './history.ts';
 import type { RunnerIdentity } from './identity.ts';
 import type { FileInput, Storage } from './input-files.ts';
 import {
@@ -44,6 +45,7 @@ let servedTask: string | undefined;
 let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;
 let certified = false;
+const history = new RunnerHistory();
 
 /** Output that a module prints, and Node's own warnings, go to the attempt's log. */
 const toLog = ((bytes: Uint8Array | string, encoding?: BufferEncoding | (() => void), done?: () => void): boolean => {
@@ -81,6 +83,7 @@ async function run(order: AttemptOrder): Promise<void> {
   try {
     const task = `${order.job.runId}/${order.task}`;
     if (!services || !given || task !== servedTask) {
+      history.beginTask();
       services = createServices(environment);
       given = new GivenFiles(services.workDirectory, services.tmpDirectory);
       servedTask = task;
@@ -90,9 +93,9 @@ async function run(order: AttemptOrder): Promise<void> {
     const outcome = await runAttempt(order, services, counts, log);
     const { instance, attempt } = order;
     const result = { instance, attempt, ok: true, ms: elapsedMs(), ...outcome } as const;
-    message = { kind: 'result', result, isTidy: await given.restore() };
+    message = { kind: 'result', result, isTidy: await given.restore(), isSpent: history.isSpent };
   } catch (error) {
-    message = { kind: 'result', result: failed(error) };
+    message = error instanceof NeedsNewRunner ? { kind: 'unfit' } : { kind: 'result', result: failed(error) };
   }
   clearInterval(progress);
   log.close();
@@ -152,6 +155,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
   const inputs = new Map<string, Promise<FileInput>>();
   return {
     node,
+    history,
     workDirectory: process.cwd(),
     scratchDirectory: join(directory, 'scratch'),
     tmpDirectory: join(directory, 'tmp'),

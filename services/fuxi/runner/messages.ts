@@ -38,8 +38,10 @@ export type RunnerMessage =
   | { kind: 'ready' }
   /** Sent about every half second while an attempt runs. */
   | { kind: 'progress'; bytesIn: number; recordsIn: number }
-  /** `isTidy`: the next attempt finds the same files as this one. */
-  | { kind: 'result'; result: AttemptResult; isTidy?: boolean };
+  /** `isTidy`: the next attempt finds the same files as this one. `isSpent`: it must run no other task. */
+  | { kind: 'result'; result: AttemptResult; isTidy?: boolean; isSpent?: boolean }
+  /** In place of a result: the attempt needs a runner that has run no other task. */
+  | { kind: 'unfit' };
 
 /** An image that was unpacked on this node. */
 export interface ImageOfTask {

@@ -2,13 +2,18 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import type { InputFormat } from '../contract.ts';
 import type { Combine } from '../core/combine.ts';
 import type { Cursor } from '../core/cursor.ts';
+import type { RunnerHistory } from './history.ts';
 import type { FileInput, Piece } from './input-files.ts';
+import type { LoadedProgram } from './load-module.ts';
 import type { RunnerFence } from './messages.ts';
 import type { AttemptOutput } from './output.ts';
 import type { ProgramPlaces } from './program-files.ts';
 
 /** Services that the runner reuses for all its attempts. */
 export interface RunnerServices {
+  history: RunnerHistory;
+  /** The program of the task, once it is loaded. */
+  module?: LoadedProgram;
   node: string;
   workDirectory: string;
   scratchDirectory: string;

@@ -1,10 +1,12 @@
 /** Prepares a module program for one attempt: loads it and calls the function for the attempt's kind of input. */
 import type { RecordFormat } from '../contract.ts';
 import type { Combine } from '../core/combine.ts';
+import { allocate, copied } from '../core/memory.ts';
 import type { MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { jobVariables } from './environment.ts';
 import { becomeUser } from './fence.ts';
 import { GroupValues, view } from './group-values.ts';
+import type { Piece } from './input-files.ts';
 import { loadModule } from './load-module.ts';
 import type { AttemptOrder } from './messages.ts';
 import type { PreparedProgram, RunnerServices } from './parts.ts';
@@ -19,10 +21,7 @@ export async function prepareModule(module: string, order: AttemptOrder, service
     await services.pangu();
     becomeUser(services.fence);
   }
-  Object.assign(process.env, jobVariables(order));
-  const program = await loadModule(module, order.input.kind, services.places, services.pangu);
-  // Set TMPDIR only after loading, because the TypeScript loader keeps a cache in the machine's own TMPDIR, which all containers share.
-  process.env.TMPDIR = services.tmpDirectory;
+  const program = (services.module ??= await loadModule(module, order.input.kind, jobVariables(order), services));
   return {
     ...(program.combine ? { combine: program.combine === 'sum' ? 'sum' : combineOf(program.combine) } : {}),
     run(input, output, counts) {
@@ -38,11 +37,23 @@ export async function prepareModule(module: string, order: AttemptOrder, service
       // `loadModule` has checked that the program has the function for this input.
       if (input.kind === 'files' && input.format.kind === 'file')
         return runMapOfFiles(program as MapProgram, input.pieces, output, context, counts, order.resources.memoryMiB * FILE_SHARE);
-      if (input.kind === 'files') return runMap(program as MapProgram, input.pieces, input.format as RecordFormat, output, context, counts);
+      if (input.kind === 'files') {
+        const pieces = services.history.isUsed ? inOwnMemory(input.pieces) : input.pieces;
+        return runMap(program as MapProgram, pieces, input.format as RecordFormat, output, context, counts);
+      }
       if (input.kind === 'shuffle') return runReduce(program as ReduceProgram, input.cursor, output, context, counts);
       return runSource(program as SourceProgram, output, context);
     },
   };
+}
+
+/** A module sees the whole block of a record, and a block may be part of a buffer that an earlier task has used. */
+async function* inOwnMemory(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
+  for await (const piece of pieces) {
+    const length = piece.end - piece.start;
+    if (length === piece.block.buffer.byteLength) yield piece;
+    else yield { ...piece, block: copied(allocate(length), piece.block.subarray(piece.start, piece.end)), start: 0, end: length };
+  }
 }
 
 function combineOf(combine: Exclude<MapProgram['combine'], 'sum' | undefined>): Combine {

@@ -40,7 +40,13 @@ export const toJavaScript = (source: string, file: string, loader: 'ts' | 'tsx')
   compiler().transformSync(source, { loader, format: 'esm', target: 'node20', sourcemap: 'inline', sourcefile: file }).code;
 
 /** The esbuild that the TypeScript loader (tsx) uses. */
-function compiler(): Compiler {
+export function compiler(): Compiler {
   const ofLoader = createRequire(createRequire(import.meta.url).resolve('tsx/package.json'));
-  return ofLoader('esbuild') as Compiler;
+  // Otherwise esbuild keeps a thread and a process, which cost more than a few calls do.
+  process.env.ESBUILD_WORKER_THREADS = '0';
+  try {
+    return ofLoader('esbuild') as Compiler;
+  } finally {
+    delete process.env.ESBUILD_WORKER_THREADS;
+  }
 }

@@ -128,22 +128,25 @@ class Batch {
     const startedAtMs = Date.now();
     const place = { runId: job.runId, task, instance, attempt };
     const row = table.begin({ ...place, startedAtMs });
-    let result: AttemptResult;
+    let result: AttemptResult | undefined;
     let identity: RunningIdentity | undefined;
     try {
-      const runner = await this.#container.runner(this.#request);
-      row.pid = runner.pid;
-      if (this.#signal.aborted) await runner.kill();
-      this.#runner = runner;
-      identity =
-        this.#sharedIdentity ?? (await this.#services.identities?.begin(this.#request, place, (renewed) => this.#runner?.renew(renewed)));
-      if (!hasFiles(this.#request)) this.#sharedIdentity = identity;
-      const file = logFile(logsDirectory, place);
-      await this.#container.prepareLog(file);
-      const order = { ...this.#order(instance, attempt, file), identity: identity?.identity };
-      result = await runner.run(order, ({ bytesIn, recordsIn }) => {
-        this.#running = { instance, attempt, bytesIn, recordsIn };
-      });
+      while (!result) {
+        const runner = await this.#container.runner(this.#request);
+        row.pid = runner.pid;
+        if (this.#signal.aborted) await runner.kill();
+        this.#runner = runner;
+        identity ??=
+          this.#sharedIdentity ?? (await this.#services.identities?.begin(this.#request, place, (renewed) => this.#runner?.renew(renewed)));
+        if (!hasFiles(this.#request)) this.#sharedIdentity = identity;
+        const file = logFile(logsDirectory, place);
+        await this.#container.prepareLog(file);
+        const order = { ...this.#order(instance, attempt, file), identity: identity?.identity };
+        result = await runner.run(order, ({ bytesIn, recordsIn }) => {
+          this.#running = { instance, attempt, bytesIn, recordsIn };
+        });
+        if (!result) await this.#container.end();
+      }
     } catch (error) {
       const failure = attemptFailure(error);
       result = { instance, attempt, ok: false, ms: Date.now() - startedAtMs, code: failure.code, message: failure.reason };

@@ -7,8 +7,11 @@
  *                     scratch/   spills        tmp/   TMPDIR        programs/   modules fetched from Pangu
  *
  * A runner takes a third of a second of processor time to start, so it is kept for the next batch. It is replaced if it dies, or if an attempt failed, because
- * the program may have left bad state in memory or on disk. A runner that has loaded a module serves only that task. One that has only started commands or
- * run operators has nothing of their programs in its memory, and serves any task with commands or operators and the same memory.
+ * the program may have left bad state in memory or on disk. It serves other tasks with the same memory too:
+ *
+ * - One that has only started commands or run operators has nothing of their programs in its memory, and serves those of any user.
+ * - Plain modules (runner/plain-module.ts) share a runner only with tasks of the same user. Other modules share none.
+ * - Inside a fence, a runner serves only one job, and a module shares none.
  */
 import { chmod, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -44,7 +47,8 @@ export class Container {
   #group: ControlGroup | undefined;
   /** A batch of the task whose files are in the container. */
   #served: BatchRequest | undefined;
-  /** The task whose files are in the container. */
+  /** Of the runner. `onlyUser`: unless it has served several. */
+  #past: { hadModule: boolean; onlyUser: string | undefined } = { hadModule: false, onlyUser: undefined };
   #image: ImageOfTask | undefined;
   #idle: NodeJS.Timeout | undefined;
   #ending: Promise<void> | undefined;
@@ -63,10 +67,11 @@ export class Container {
     if (!this.#runner?.alive || !this.#served) return false;
     if (this.#isPrepared(request)) return true;
     const { job, program, resources } = request;
+    if (this.#runner.isSpent || this.#served.resources.memoryMiB !== resources.memoryMiB) return false;
+    const hasModule = this.#past.hadModule || 'module' in program;
     // Another job must not run as the same user.
-    if (this.#options.fence && this.#served.job.runId !== job.runId) return false;
-    const hadModule = 'module' in this.#served.program;
-    return !hadModule && !('module' in program) && this.#served.resources.memoryMiB === resources.memoryMiB;
+    if (this.#options.fence) return this.#served.job.runId === job.runId && !hasModule;
+    return !hasModule || this.#past.onlyUser === job.user;
   }
 
   /** Whether it has the files of this task. A large task has several TaskMasters. */
@@ -84,6 +89,8 @@ export class Container {
       assertCanSeparate(request, this.#options.fence);
       this.#served = undefined;
       await this.#fill(request);
+      const { hadModule, onlyUser } = this.#runner ? this.#past : { hadModule: false, onlyUser: request.job.user };
+      this.#past = { hadModule: hadModule || 'module' in request.program, onlyUser: onlyUser === request.job.user ? onlyUser : undefined };
       this.#runner ??= await this.#start(request);
       await this.#group?.limit(request.resources);
       this.#served = request;
@@ -108,6 +115,7 @@ export class Container {
       await mkdir(directory, { recursive: true });
       for (const name of await readdir(directory)) await remove(join(directory, name));
     }
+    await remove(join(this.directory, 'programs'));
     // Treat modules as ES modules, unless their package says otherwise.
     await writeFile(join(this.directory, 'package.json'), '{ "type": "module" }');
     const archive = request.package ?? request.programs;

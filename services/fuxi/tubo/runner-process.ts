@@ -33,7 +33,7 @@ interface Pending {
   order: AttemptOrder;
   startedAtMs: number;
   onProgress: (progress: { bytesIn: number; recordsIn: number }) => void;
-  resolve: (result: AttemptResult) => void;
+  resolve: (result: AttemptResult | undefined) => void;
 }
 
 export class RunnerProcess {
@@ -41,6 +41,8 @@ export class RunnerProcess {
   readonly exited: Promise<void>;
   /** Whether the next attempt would find the same files as the last one. */
   isTidy = false;
+  /** Whether it must run no other task. */
+  isSpent = false;
   /** Why the system has killed it, if that is known. */
   whyKilled: () => string | undefined = () => undefined;
   readonly #child: ChildProcess;
@@ -83,7 +85,7 @@ export class RunnerProcess {
   static async start({ directory, env, memoryMiB }: RunnerOptions): Promise<RunnerProcess> {
     const heapMiB = Math.max(HEAP_MIB_MIN, Math.floor(memoryMiB * HEAP_SHARE));
     const printed = await PrintedPipe.create(join(directory, 'printed'));
-    const child = spawn(process.execPath, [`--max-old-space-size=${heapMiB}`, ...runnerArguments()], {
+    const child = spawn(process.execPath, [`--max-old-space-size=${heapMiB}`, '--zero-fill-buffers', ...runnerArguments()], {
       cwd: join(directory, 'work'),
       env,
       stdio: ['ignore', printed.input.fd, printed.input.fd, 'ipc', 'pipe', printed.output.fd], // see GUARD_FD and PRINTED_FD
@@ -123,15 +125,15 @@ export class RunnerProcess {
     return !this.#ended;
   }
 
-  /** Runs one attempt. Also resolves if the process dies during the attempt. */
-  run(order: AttemptOrder, onProgress: Pending['onProgress']): Promise<AttemptResult> {
+  /** Runs one attempt. Also resolves if the process dies during the attempt. @returns undefined if the attempt needs a new runner */
+  run(order: AttemptOrder, onProgress: Pending['onProgress']): Promise<AttemptResult | undefined> {
     return new Promise((resolve) => {
       const copying = setInterval(() => {
         this.#copying ??= this.#copyPrinted(order).finally(() => {
           this.#copying = undefined;
         });
       }, COPY_MS);
-      const settle = (result: AttemptResult): void => {
+      const settle = (result: AttemptResult | undefined): void => {
         clearInterval(copying);
         resolve(result);
       };
@@ -174,13 +176,15 @@ export class RunnerProcess {
   #handle(message: RunnerMessage): void {
     this.#heardAtMs = performance.now();
     if (message.kind === 'progress') this.#pending?.onProgress(message);
+    else if (message.kind === 'unfit') this.#settle(undefined);
     else if (message.kind === 'result') {
+      this.isSpent = message.isSpent ?? true;
       this.isTidy = message.isTidy ?? false;
       this.#settle(message.result);
     }
   }
 
-  #settle(result: AttemptResult): void {
+  #settle(result: AttemptResult | undefined): void {
     const pending = this.#pending;
     this.#pending = undefined;
     pending?.resolve(result);

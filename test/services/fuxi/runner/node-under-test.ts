@@ -54,6 +54,9 @@ export interface BatchSpec {
   output?: TaskOutput;
   /** Instance numbers, or instances with their attempts. @default [0] */
   instances?: (number | { instance: number; attempt: number })[];
+  variables?: Record<string, string>;
+  /** @default tester */
+  user?: string;
   /** @default one that all batches share, so that a test need not wait for a process to start */
   container?: string;
   /** @default that of the Tubo under test */
@@ -123,7 +126,8 @@ async function newJob(pangu: PanguClient, tubo: Tubo): Promise<TestJob> {
   const runId = newId('run');
   await pangu.mkdir(jobDirectory(runId), { recursive: true });
   const request = (batch: BatchSpec): BatchRequest => ({
-    job: { workflowId: 'job', runId, name: 'job', user: 'tester' },
+    job: { workflowId: 'job', runId, name: 'job', user: batch.user ?? 'tester' },
+    ...(batch.variables ? { variables: batch.variables } : {}),
     task: batch.task,
     taskWorkflowId: `job/${batch.task}`,
     // A task has one program, so commands and modules are never of one task run.

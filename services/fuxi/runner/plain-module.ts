@@ -1,0 +1,61 @@
+/**
+ * A *plain* module imports nothing, and of the globals uses only JavaScript's own, `Buffer`, `console` and `process.env`. It can start nothing that outlives its
+ * task. So it needs no runner of its own, which would cost more than most small tasks: it is compiled into a function, and each task calls that anew.
+ *
+ * This keeps jobs apart that mean no harm. It is no fence, so a runner that has loaded a module serves only one user, and inside a fence only one task.
+ */
+import { Console } from 'node:console';
+import { createHash } from 'node:crypto';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { SHARED_GLOBALS } from './shared-globals.ts';
+import { compiler } from './without-types.ts';
+
+type Exports = Record<string, unknown>;
+export type PlainModule = (env: NodeJS.ProcessEnv) => Exports;
+
+/** Stands in the compiled code for each global that a plain module must not use. */
+const OTHER_GLOBAL = '__feitianOtherGlobal';
+/** Setting `TZ` changes the time zone of the process. A false match, such as in a string, only costs speed. */
+const NEEDS_MORE = new RegExp(`${OTHER_GLOBAL}|\\b(import|require)\\(|\\bTZ\\b`);
+const NOT_GLOBAL = ['require', 'module', 'exports', '__filename', '__dirname', 'import.meta'];
+/** Compiled code is never freed. */
+const SOURCE_LENGTH_MAX = 256 * 1024;
+const MODULES_MAX = 100;
+
+/** By the hash of their file name and source. */
+const known = new Map<string, PlainModule | undefined>();
+
+/** @returns undefined for all other modules, and for those with errors, because the loader reports these better */
+export async function compilePlain(file: string, directory: string): Promise<PlainModule | undefined> {
+  if (!/\.m?[jt]s$/.test(file)) return undefined;
+  const source = await readFile(file, 'utf8');
+  const hash = createHash('sha256').update(`${file}\0${source}`).digest('hex');
+  if (!known.has(hash) && known.size < MODULES_MAX && source.length <= SOURCE_LENGTH_MAX)
+    known.set(hash, await compile(source, file, join(directory, hash)));
+  return known.get(hash);
+}
+
+async function compile(source: string, file: string, directory: string): Promise<PlainModule | undefined> {
+  const others = [...Object.getOwnPropertyNames(globalThis), ...NOT_GLOBAL].filter((name) => !SHARED_GLOBALS.includes(name));
+  const define = Object.fromEntries(others.filter((name) => /^[\w$.]+$/.test(name)).map((name) => [name, OTHER_GLOBAL]));
+  let code: string;
+  try {
+    ({ code } = compiler().transformSync(source, {
+      ...{ loader: file.endsWith('ts') ? 'ts' : 'js', format: 'cjs', target: 'node20', sourcemap: 'inline', sourcefile: file },
+      define: { ...define, 'process.env': '__feitianEnv', console: '__feitianConsole' },
+      banner: 'module.exports = (module, __feitianEnv, __feitianConsole) => { "use strict";',
+      footer: 'return module.exports; };',
+    }));
+  } catch {
+    return undefined;
+  }
+  if (NEEDS_MORE.test(code.slice(0, code.lastIndexOf('//# sourceMappingURL=')))) return undefined;
+  const compiled = join(directory, 'plain.cjs');
+  await mkdir(directory, { recursive: true });
+  await writeFile(compiled, code);
+  process.setSourceMapsEnabled(true);
+  const evaluate = createRequire(compiled)(compiled) as (module: object, env: object, console: Console) => Exports;
+  return (env) => evaluate({ exports: {} }, env, new Console(process.stdout, process.stderr));
+}
