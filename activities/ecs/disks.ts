@@ -1,7 +1,7 @@
 /** The files of machines in Pangu. */
 import { hasCode, unless } from '../../services/base/errors.ts';
-import { Keepers, layoutOf, listImages, Machines } from '../../services/ecs/client.ts';
-import { diskPath, EcsError, imagePath, type Machine, snapshotPath } from '../../services/ecs/contract.ts';
+import { cloneDisk, layoutOf, listImages, Machines } from '../../services/ecs/client.ts';
+import { EcsError, imagePath, type Machine, snapshotPath } from '../../services/ecs/contract.ts';
 import type { DiskLayout } from '../../services/ecs/core/disk-layout.ts';
 import type { Create } from '../../services/ecs/work-contract.ts';
 import { beating } from '../beating.ts';
@@ -19,7 +19,6 @@ export interface Origin extends DiskLayout {
   machine?: Machine;
 }
 
-const CLONE_MS_MAX = 15 * 60_000;
 /** A keeper that has failed leaves the disk open for some seconds. */
 const BUSY = { pauseMs: 500, triesMax: 60 };
 
@@ -27,13 +26,10 @@ export function createDiskActivities(services: EcsServices) {
   const { pangu } = services;
   const machines = new Machines(services.nuwa);
 
-  const cloneOnce = async (source: DiskSource, to: string): Promise<string | null> => {
-    if ('path' in source) return await pangu.clone(source.path, to, { parents: true }).then(() => null);
-    const machine = await machines.get(source.machine);
-    const keeper = await new Keepers(services).of(machine);
-    const cloned = await keeper?.cloneDisk({ machine: machine.name, to }, { timeoutMs: CLONE_MS_MAX }).catch(unless('NotPossible'));
-    return cloned ? (cloned.problem ?? null) : await cloneOnce({ path: diskPath(machine) }, to);
-  };
+  const cloneOnce = async (source: DiskSource, to: string): Promise<string | undefined> =>
+    'path' in source
+      ? void (await pangu.clone(source.path, to, { parents: true }))
+      : await cloneDisk(services, await machines.get(source.machine), to);
 
   return {
     /** Failures: UnknownImage, UnknownMachine, UnknownSnapshot, BadImage, NotPossible. */

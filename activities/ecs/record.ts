@@ -2,9 +2,19 @@
 import { unless } from '../../services/base/errors.ts';
 import { Routes } from '../../services/dayu/client.ts';
 import { Machines } from '../../services/ecs/client.ts';
-import { applicationOf, directoryOf, EcsError, lockPath, type Machine, type Named, SSH_PORT } from '../../services/ecs/contract.ts';
+import {
+  applicationOf,
+  directoryOf,
+  diskPath,
+  EcsError,
+  lockPath,
+  type Machine,
+  type Named,
+  SSH_PORT,
+} from '../../services/ecs/contract.ts';
 import { freeAddress } from '../../services/ecs/core/addresses.ts';
 import { isCalled, withoutNames } from '../../services/ecs/core/rules.ts';
+import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import { RouterPorts } from './router-ports.ts';
 import type { EcsServices } from './services.ts';
@@ -36,6 +46,7 @@ export function createRecordActivities(services: EcsServices) {
     /** All or none. Failures: MachineExists, QuotaExceeded, NoRoom. */
     async addMachines({ drafts }: { drafts: Draft[] }): Promise<Machine[]> {
       await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, name)));
+      await assertQuotaGroup(services, drafts[0]!.quotaGroup);
       return await machines.admit(async (all) => {
         const earlier = all.filter(({ id }) => drafts.some((draft) => draft.id === id));
         if (earlier.length > 0) return drafts.map(({ id }) => earlier.find((each) => each.id === id)!);
@@ -62,8 +73,8 @@ export function createRecordActivities(services: EcsServices) {
       return (await machines.admit((all) => [{ ...all.find(({ id }) => id === machine.id)!, ...change }]))[0]!;
     },
 
-    /** After its keepers are gone. `keepsDisks`: in the trash. @returns how long the trash keeps them */
-    async endMachine({ machine, keepsDisks }: { machine: Machine; keepsDisks: boolean }): Promise<number> {
+    /** After its keepers are gone. `keepsDisks`: in the trash. @returns where the disk is then, and for how long */
+    async endMachine({ machine, keepsDisks }: { machine: Machine; keepsDisks: boolean }): Promise<{ path: string; keptMs: number } | null> {
       await new Routes(nuwa).setPorts(applicationOf(machine.name), {});
       await pangu.rm(directoryOf(machine), { recursive: true, force: true, skipTrash: !keepsDisks });
       const others = (await machines.list()).filter(({ id }) => id !== machine.id);
@@ -71,9 +82,18 @@ export function createRecordActivities(services: EcsServices) {
       for (const other of others.filter(({ ports }) => ports.some(({ from }) => from.some((name) => gone.includes(name)))))
         await machines.update(other, ({ ports }) => ({ ports: withoutNames(ports, gone) })).catch(unless('UnknownMachine'));
       await machines.remove(machine);
-      return keepsDisks ? await pangu.trashRetentionMs() : 0;
+      const [kept] = keepsDisks ? await pangu.glob(`/.trash/*/*${diskPath(machine)}`) : [];
+      return kept ? { path: `pangu://${pangu.cluster}${kept.path}`, keptMs: await pangu.trashRetentionMs() } : null;
     },
   };
+}
+
+/** A mistyped name must not get round the quotas. */
+async function assertQuotaGroup({ nuwa, fuxiMaster }: EcsServices, name: string): Promise<void> {
+  if (name === DEFAULT_GROUP) return;
+  const known = [...Object.keys(await new Machines(nuwa).quotas()), ...(await fuxiMaster.groups({})).groups.map((group) => group.name)];
+  if (!known.some((group) => name === group || name.startsWith(`${group}/`)))
+    throw new EcsError('InvalidMachine', `there is no quota group ${name}; see: feitian ecs quota`);
 }
 
 async function assertNoOtherService({ dayuMaster }: EcsServices, name: string): Promise<void> {

@@ -1,7 +1,7 @@
 import { Routes } from '../../services/dayu/client.ts';
 import { Keepers, Machines } from '../../services/ecs/client.ts';
 import { applicationOf, EcsError, type Machine, OUTSIDE } from '../../services/ecs/contract.ts';
-import { isCalled, linkName, mayReach, withRule } from '../../services/ecs/core/rules.ts';
+import { isCalled, linkName, mayReach, rulesBeside, withRule } from '../../services/ecs/core/rules.ts';
 import { routeOf, routesOf } from '../../services/ecs/core/service.ts';
 import type { Rule } from '../../services/ecs/work-contract.ts';
 import { beating } from '../beating.ts';
@@ -11,10 +11,10 @@ import type { EcsServices } from './services.ts';
 const LOOK_MS = 50;
 const APPLY_MS_MAX = 10_000;
 
-/** @returns the record, and the machines that have not confirmed the rule. Failures: UnknownMachine, NoRoom, NotPossible. */
+/** @returns the record, other rules for the same connections, and the machines that have not confirmed the rule. Failures: UnknownMachine, NoRoom, NotPossible. */
 export function createChangeMachineRule(services: EcsServices) {
   const machines = new Machines(services.nuwa);
-  return async function changeMachineRule(rule: Rule): Promise<{ machine: Machine; silent: string[] }> {
+  return async function changeMachineRule(rule: Rule): Promise<{ machine: Machine; beside: string[]; silent: string[] }> {
     const { allow, port, from } = rule;
     let sources: Machine[] = [];
     const [machine] = (await machines.admit(async (all) => {
@@ -40,7 +40,7 @@ export function createChangeMachineRule(services: EcsServices) {
         const applied = await Promise.all(waiting.map(hasApplied));
         waiting = waiting.filter((_, i) => !applied[i]);
       }
-      return { machine, silent: waiting.map(({ name }) => name) };
+      return { machine, beside: rulesBeside(machine, rule, sources), silent: waiting.map(({ name }) => name) };
     });
   };
 }

@@ -12,6 +12,7 @@ import { settleRestored } from '../../services/pangu/master/restore/settle-resto
 import { formatBytes } from '../cli/ui/units.ts';
 import { type Layout, layoutOf } from '../cluster/layout.ts';
 import { type ClusterNodes, readNodes, writeNodes } from '../cluster/nodes-file.ts';
+import { useClonedDisks } from './machine-disks.ts';
 import type { Restoring } from './restore-cluster.ts';
 import { withDatabase } from './scratch-postgres.ts';
 
@@ -29,6 +30,8 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
     try {
       await settleRestored(db, stored());
       if (isLeftOut(files)) return `not in the backup: ${files.leftOut}`;
+      const torn = await useClonedDisks(db, manifest.set);
+      const doubt = torn.length > 0 ? `; the disks of these machines may be damaged if they ran during the backup: ${torn.join(', ')}` : '';
       const nodes = (await nodesOf(layout, db)).map(({ id }) => ({ node: id, dataDir: layout.dataOf('pangu-chunk', id) }));
       let chunks = 0;
       const damaged: string[] = [];
@@ -43,7 +46,7 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
       const lost = `${quantity(damaged.length, 'chunk of the backup is', 'chunks of the backup are')} damaged, such as ${damaged[0]}`;
       if (damaged.length > 0 && !skipDamaged)
         throw new BackupError('Damaged', `${lost}. An older backup may have them; feitian restore --skip-damaged continues without them`);
-      return `${damaged.length > 0 ? `${lost}; ` : ''}${quantity(chunks, 'chunk')}, ${formatBytes(files.bytes)}, to ${quantity(nodes.length, 'node')}`;
+      return `${damaged.length > 0 ? `${lost}; ` : ''}${quantity(chunks, 'chunk')}, ${formatBytes(files.bytes)}, to ${quantity(nodes.length, 'node')}${doubt}`;
     } finally {
       await close();
     }

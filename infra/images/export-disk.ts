@@ -47,6 +47,6 @@ async function toQcow2(raw: string, file: string, signal: AbortSignal): Promise<
   return file;
 }
 
-async function refuseExisting(file: string): Promise<void> {
+export async function refuseExisting(file: string): Promise<void> {
   if (await lstat(file).catch(() => {})) throw new Error(`${file} exists; remove it first, or choose another name`);
 }

@@ -1,5 +1,6 @@
 /** Machines for activities and the command line: their records, keepers, keys and images. */
 export { careFacts } from './care-facts.ts';
+export { cloneDisk, type DiskServices } from './clone-disk.ts';
 export { layoutOf, listImages } from './images.ts';
 export { callStream } from './join-stream.ts';
 export { type KeeperClient, Keepers } from './keepers.ts';

@@ -41,7 +41,8 @@ export const lockPath = (name: string): string => `${ECS_PATH}/locks/${name}`;
 /** Directories in Pangu. Disks, snapshots and images are `random` files with the raw bytes of a disk. */
 export const IMAGES_DIRECTORY = '/.ecs/images';
 export const imagePath = (image: string): string => `${IMAGES_DIRECTORY}/${image}`;
-export const directoryOf = ({ name, id }: Named): string => `/.ecs/machines/${name}.${id}`;
+export const DISKS_DIRECTORY = '/.ecs/machines';
+export const directoryOf = ({ name, id }: Named): string => `${DISKS_DIRECTORY}/${name}.${id}`;
 export const diskPath = (machine: Named): string => `${directoryOf(machine)}/disk`;
 export const snapshotPath = (machine: Named, snapshot: string): string => `${directoryOf(machine)}/snapshots/${snapshot}`;
 

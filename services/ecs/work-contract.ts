@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { groupNameSchema } from '../fuxi/groups-contract.ts';
 import { diskName, KINDS, machineName, OUTSIDE, portNumber, sizeFields } from './contract.ts';
-import { isNetwork } from './core/addresses.ts';
+import { contains, isNetwork, MACHINE_NETWORK } from './core/addresses.ts';
 
 const common = { machine: machineName, user: z.string().min(1).max(100).default('default') };
 const size = z.object(sizeFields).partial().shape;
@@ -63,7 +63,11 @@ export const ruleSchema = z
     allow: z.boolean(),
     port: portNumber,
     from: z.union([z.literal(OUTSIDE), machineName]).optional(),
-    to: z.string().refine(isNetwork, 'must be an IPv4 address, or a range such as 10.1.0.0/16').optional(),
+    to: z
+      .string()
+      .refine(isNetwork, 'must be an IPv4 address, or a range such as 10.1.0.0/16')
+      .refine((to) => !isNetwork(to) || !contains(MACHINE_NETWORK, to), 'is an address of machines; name the machine or its group')
+      .optional(),
     /** With `from: "outside"`. @default a free one */
     routerPort: z.int().min(1_024, 'must be 1024 to 65535').max(65_535, 'must be 1024 to 65535').optional(),
   })

@@ -179,11 +179,10 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
     });
 
     test('a removed machine comes back from the trash', async () => {
-      await page.section('Remove');
+      const [command] = /feitian ecs image add .*/.exec(await page.section('Remove'))!;
       expect(await ecs('ls', '--json')).toBe('[]');
-      const [disk] = await cluster().pangu.glob('/.trash/*/*/.ecs/machines/dev.*/disk');
-      await ecs('image', 'add', 'saved', `pangu://local${disk!.path}`);
-      await ecs('create', 'back', '--image', 'saved', '--container');
+      expect((await page.type(`npx ${command}`)).output).toContain('runs as container');
+      await ecs('create', 'back', '--image', 'dev');
       expect(await ssh('back', 'cat note; df -h --output=size / | tail -1')).toMatch(/^later\s+20G$/);
       await ecs('remove', 'back', '--force');
     });

@@ -3,6 +3,7 @@ import { CancellationScope, uuid4 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { formatBytes } from '../../services/base/units.ts';
 import { diskPath, EcsError, kindOf, SIZE_DEFAULT } from '../../services/ecs/contract.ts';
+import { halfMade } from '../../services/ecs/core/findings.ts';
 import { enginesFor, type ProbedNode, place, whatIsMissing } from '../../services/ecs/core/placement.ts';
 import { type Create, createSchema, type MachineResult, namesOf } from '../../services/ecs/work-contract.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
@@ -14,6 +15,7 @@ type Origin = Awaited<ReturnType<Activities['findMachineOrigin']>>;
 
 export function ecsCreate(document: unknown): Promise<MachineResult> {
   return withLocks(createSchema, document, async (work, create) => {
+    if (work.found[0]?.phase) throw new EcsError('MachineExists', halfMade(work.found[0]));
     if (work.found[0]) throw new EcsError('MachineExists', `there is a machine ${work.found[0].name} already; choose another name`);
     const origin = await quick.findMachineOrigin.executeWithOptions({ summary: 'read the image' }, [create]);
     const { drafts, notes } = await plan(work, create, origin);

@@ -3,6 +3,7 @@ import { CancellationScope, executeChild, ParentClosePolicy, uuid4 } from '@temp
 import type { Activities } from '../../activities/index.ts';
 import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
 import { applicationOf, EcsError, type Engine, type Machine } from '../../services/ecs/contract.ts';
+import { halfMade } from '../../services/ecs/core/findings.ts';
 import { enginesAfter, place } from '../../services/ecs/core/placement.ts';
 import type { Boot, KeeperStatus } from '../../services/ecs/keeper-contract.ts';
 import type { DocumentSchema, MachineResult } from '../../services/ecs/work-contract.ts';
@@ -37,10 +38,7 @@ export function withMachine<Document extends { machine: string; user: string }>(
   return withLocks(schema, given, (work, document) => {
     const [machine] = work.found;
     if (!machine) throw new EcsError('UnknownMachine', `there is no machine ${document.machine}; see: feitian ecs ls`);
-    if (machine.phase && !inAnyPhase) {
-      const what = machine.phase === 'creating' ? 'made' : 'removed';
-      throw new EcsError('NotPossible', `${machine.name} is only half ${what}; this removes it: feitian ecs remove ${machine.name}`);
-    }
+    if (machine.phase && !inAnyPhase) throw new EcsError('NotPossible', halfMade(machine));
     return act(new MachineSteps(work, machine), document);
   });
 }

@@ -11,11 +11,15 @@ export function ecsRule(document: unknown): Promise<MachineResult> {
   return withMachine(ruleSchema, document, async (steps, rule) => {
     const { allow, port, from, to } = rule;
     const [who, what] = [from ?? steps.name, `${to ?? steps.name}:${port}`];
-    if (!allow && !hasRule(steps.machine, rule))
-      throw new EcsError('NotPossible', `no rule lets ${who} reach ${what}; the rules are in: feitian ecs status ${steps.name}`);
-    const { machine, silent } = await long.changeMachineRule.executeWithOptions(steps.step('record the rule'), [rule]);
+    const hadRule = hasRule(steps.machine, rule);
+    const { machine, beside, silent } = await long.changeMachineRule.executeWithOptions(steps.step('record the rule'), [rule]);
     const late = silent.length > 0 ? `. This is not in force yet for ${silent.join(', ')}, whose keeper does not answer` : '';
-    if (!allow) return `the rule for ${who} to ${what} has ended${late}`;
+    if (!allow) {
+      const ended = hadRule ? `the rule for ${who} to ${what} has ended` : `there is no rule for ${who} to ${what}`;
+      if (beside.length > 0) throw new EcsError('NotPossible', `${ended}, but the port is still open by these rules: ${beside.join(', ')}`);
+      if (!hadRule) throw new EcsError('NotPossible', `${ended}; the rules are in: feitian ecs status ${steps.name}`);
+      return `${ended}${late}`;
+    }
     if (from !== OUTSIDE) {
       const address = to === undefined ? machine.address : isLoopback(to) && SLIRP.node;
       return `${who} may reach ${what}${address ? `, at ${address}:${port}` : ''}${late}`;

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import { OUTSIDE } from '../../../services/ecs/contract.ts';
+import { type Machine, OUTSIDE } from '../../../services/ecs/contract.ts';
+import { hasRule } from '../../../services/ecs/core/rules.ts';
 import { type MachineResult, ruleSchema } from '../../../services/ecs/work-contract.ts';
 import { UsageError } from '../ui/action.ts';
 import { wholeNumber } from '../ui/arguments.ts';
@@ -34,5 +35,10 @@ function change(allow: boolean, from: string, target: string, { dir, routerPort 
   // Names begin with a letter.
   const [own, other] = /^\d/.test(to) ? [from, { to }] : [to, { from }];
   if (own === OUTSIDE) throw new UsageError(`"${OUTSIDE}" can only reach machines. Machines reach public addresses without a rule`);
-  return forEachCalled(dir, own, (machine) => runWork(dir, 'ecsRule', ruleSchema, { machine, ...rule, ...other }));
+  const choose = (members: Machine[]): Machine[] => {
+    if (routerPort !== undefined && members.length > 1) throw new UsageError(`--router-port leads to one machine, and ${own} is a group`);
+    const affected = members.filter((each) => allow || hasRule(each, { ...rule, ...other }));
+    return affected.length > 0 ? affected : members;
+  };
+  return forEachCalled(dir, own, (machine) => runWork(dir, 'ecsRule', ruleSchema, { machine, ...rule, ...other }), choose);
 }

@@ -70,7 +70,7 @@ async function create(
   const result = await runWork(dir, 'ecsCreate', createSchema, document);
   if (!result) return undefined;
   say(result.summary);
-  const made = (await inCluster(dir, allStatuses)).filter(({ name }) => namesOf(document).includes(name));
+  const made = (await inCluster(dir, (member) => allStatuses(member, dir))).filter(({ name }) => namesOf(document).includes(name));
   return count === undefined ? made[0] : made;
 }
 
@@ -94,7 +94,7 @@ export function registerCreate(ecs: Command): void {
 }
 
 export function registerChanges(ecs: Command): void {
-  const FORCE = 'cut the power; the guest loses what it has not synced';
+  const FORCE = 'cut the power, and cancel other changes; the guest loses what it has not synced';
   const power =
     (type: string) =>
     (name: string, { dir, force }: ForceOptions) =>

@@ -26,7 +26,7 @@ export function register(program: Command): void {
 
   verb(ecs, 'ls', 'list the machines, and what is wrong with them', 'feitian ecs ls').run(
     onCluster,
-    (member: Membership) => allStatuses(member),
+    (member: Membership, { dir }: VerbOptions) => allStatuses(member, dir),
     listText,
   );
 
@@ -38,7 +38,7 @@ export function register(program: Command): void {
   ).run(
     onCluster,
     async (member: Membership, name: string, { dir }: VerbOptions) => ({
-      ...(await statusOf(member, await new Machines(member.nuwa).get(name))),
+      ...(await statusOf(member, await new Machines(member.nuwa).get(name), dir)),
       work: await workflowAtWork(member, lockPath(name), dir),
     }),
     statusText,

@@ -56,7 +56,7 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
       services: ofMissing,
       'alerts and jobs': ofWork,
       databases: ofDatabases,
-      machines: ofMachines,
+      machines: (member: Membership) => ofMachines(member, dir),
     };
     return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
   };
@@ -147,8 +147,8 @@ async function ofReplicas(member: Membership): Promise<HealthProblem[]> {
   ];
 }
 
-async function ofMachines(member: Membership): Promise<HealthProblem[]> {
-  return (await machineStatuses(member)).flatMap(({ name, problems }) =>
+async function ofMachines(member: Membership, dir: string): Promise<HealthProblem[]> {
+  return (await machineStatuses(member, dir)).flatMap(({ name, problems }) =>
     problems.map((problem) => see(`the machine ${name}: ${problem}`, `ecs status ${name}`)),
   );
 }

@@ -27,8 +27,9 @@ export async function findMissingServices(member: Membership, dir: string): Prom
 
 /** With `--dir`, because the original of a restored cluster may be the one that a command finds. */
 function adviceFor({ application, placements, releases }: Application, dir: string): string {
-  if (Object.values(releases[0]!.descriptor.roles).some(({ builtIn }) => builtIn))
-    return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
+  const [program, , name] = Object.values(releases[0]!.descriptor.roles).find(({ builtIn }) => builtIn)?.command ?? [];
+  if (program === 'ecs') return `it is a machine; to start it: feitian ecs start ${name} --dir ${shellWords([resolve(dir)])}`;
+  if (program !== undefined) return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
   const isMixed = placements.some(({ version }) => version !== placements[0]!.version);
   return `to start it: feitian dayu ${isMixed ? `deploy ${application} VERSION` : `start ${application}`} --wait --dir ${shellWords([resolve(dir)])}`;
 }

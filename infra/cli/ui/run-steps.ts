@@ -25,6 +25,8 @@ export interface SteppedWork {
   status: string;
   /** A workflow type that the cluster starts by itself, with the same id. If one runs, this waits for it. */
   waitsFor?: string;
+  /** Cancels any workflow that is in the way. */
+  cancels?: boolean;
 }
 
 /** @returns undefined after Ctrl-C, which does not stop it */
@@ -47,6 +49,8 @@ export async function runSteps<Result>(dir: string, work: SteppedWork): Promise<
       const { type, message } = explainFailure(cause);
       if (type === 'TerminatedFailure')
         throw new Error(`the workflow ${workflowId} was terminated before its end; see what it has left: ${status}`, { cause });
+      if (type === 'CancelledFailure')
+        throw new Error(`the workflow ${workflowId} was cancelled; see what it has left: ${status}`, { cause });
       throw new Error(`${type}: ${message}`, { cause });
     });
   });
@@ -68,19 +72,18 @@ function checkedDocument({ schema, given, fields }: SteppedWork): object {
 }
 
 async function start(client: Client, work: SteppedWork, document: object): Promise<WorkflowHandleWithFirstExecutionRunId> {
-  const { type, name, workflowId, status, waitsFor } = work;
+  const { type, name, workflowId, status, waitsFor, cancels } = work;
   for (;;) {
     try {
       return await startWorkflow(client, type, workflowId, document, { staticSummary: `${type} ${name}` });
     } catch (error) {
       if ((error as Error).name !== 'WorkflowExecutionAlreadyStartedError') throw error;
     }
-    const other = waitsFor === undefined ? undefined : await client.workflow.getHandle(workflowId).describe();
-    if (!other || other.type !== waitsFor) throw new Error(`another change of ${name} is under way; wait until it has ended: ${status}`);
-    say(`waiting while the cluster changes ${name} by itself …`);
-    await client.workflow
-      .getHandle(workflowId, other.runId)
-      .result()
-      .catch(() => {});
+    const other = await client.workflow.getHandle(workflowId).describe();
+    if (!cancels && other.type !== waitsFor) throw new Error(`another change of ${name} is under way; wait until it has ended: ${status}`);
+    const handle = client.workflow.getHandle(workflowId, other.runId);
+    say(cancels ? `cancelling ${other.type}, which is changing ${name} …` : `waiting while the cluster changes ${name} by itself …`);
+    if (cancels) await handle.cancel().catch(() => {}); // it has just ended
+    await handle.result().catch(() => {});
   }
 }

@@ -28,4 +28,17 @@ const NETWORK = new RegExp(`^${BYTE}(\\.${BYTE}){3}(/(3[0-2]|[12]?\\d))?$`);
 
 /** An IPv4 address, or a range such as `10.1.0.0/16`. */
 export const isNetwork = (text: string): boolean => NETWORK.test(text);
+
+/** Whether all addresses of `inner` are in `outer`. */
+export function contains(outer: string, inner: string): boolean {
+  const [a, b] = [outer, inner].map((network) => {
+    const [address, length = '32'] = network.split('/');
+    return {
+      bits: address!.split('.').reduce((bits, byte) => bits + Number(byte).toString(2).padStart(8, '0'), ''),
+      length: Number(length),
+    };
+  });
+  return a!.length <= b!.length && b!.bits.startsWith(a!.bits.slice(0, a!.length));
+}
+
 export const isLoopback = (network: string): boolean => network.startsWith('127.');

@@ -50,9 +50,10 @@ export function* inspectDisk(size: number): Reading<DiskLayout> {
   const partitions = entries.some(({ type }) => type === GPT_TYPE) ? yield* gptPartitions(size) : yield* mbrPartitions(entries, size);
   for (const partition of partitions) whole(partition, size, 'a partition');
   const isBootable = !isZero(first, 0, BOOT_CODE_BYTES);
-  for (const { offset } of partitions.sort((a, b) => b.bytes - a.bytes)) {
+  for (const { offset, bytes } of partitions.sort((a, b) => b.bytes - a.bytes)) {
     const root = yield* ext4At(offset, size);
-    if (root) return { isBootable, root: whole(root, size, 'its file system') };
+    // A kernel does not mount a file system that is larger than its partition.
+    if (root) return { isBootable: isBootable && root.bytes <= bytes, root: whole(root, size, 'its file system') };
   }
   if (isBootable) return { isBootable };
   throw new EcsError(

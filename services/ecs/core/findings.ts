@@ -19,6 +19,10 @@ export function stateOf({ phase, wanted, node }: Machine, keeper: KeeperStatus |
   return keeper.failures > 0 ? 'failed' : 'starting';
 }
 
+/** For a machine with a `phase` and without a workflow. */
+export const halfMade = ({ name, phase }: Machine): string =>
+  `${name} is only half ${phase === 'creating' ? 'made' : 'removed'}; this removes it: feitian ecs remove ${name}`;
+
 export function problemsOf(machine: Machine, keeper: KeeperStatus | undefined, nowMs: number): string[] {
   const { node, stuck } = machine;
   const { diskWait, problem } = keeper ?? {};

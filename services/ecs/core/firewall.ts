@@ -4,7 +4,7 @@
  * The guest may open connections to public addresses, and to what rules allow. Its packets are checked one by one, so a rule that ends also ends its connections.
  */
 import type { Machine } from '../contract.ts';
-import { isLoopback, SLIRP } from './addresses.ts';
+import { isLoopback, MACHINE_NETWORK, SLIRP } from './addresses.ts';
 
 /** Private, shared, link-local (with the metadata services of clouds), multicast and reserved addresses. */
 const CLOSED = [
@@ -43,7 +43,7 @@ table inet machine {
     ip daddr ${SLIRP.dns} meta l4proto { tcp, udp } th dport 53 accept
     ${lines(links.map(({ keeperPort }) => `ct status dnat ip daddr ${SLIRP.node} tcp dport ${keeperPort} accept`))}
     ${lines(reaches.filter(({ network }) => isLoopback(network)).map(({ port }) => `ip daddr ${SLIRP.node} tcp dport ${port} accept`))}
-    ip daddr { 10.0.2.0/24, 127.0.0.0/8, 0.0.0.0/8 } jump refuse
+    ip daddr { ${MACHINE_NETWORK}, 10.0.2.0/24, 127.0.0.0/8, 0.0.0.0/8 } jump refuse
     ${lines(reaches.map(({ network, port }) => `ip daddr ${network} tcp dport ${port} accept`))}
     ${lines([...CLOSED, ...hosts].map((network) => `ip daddr ${network} jump refuse`))}
     accept

@@ -47,6 +47,8 @@ export function seedOf({ name, id, address, keys }: Facts, { host, login }: Mach
 
 /** The first process of a container prints this line. Its network device exists then. */
 export const CONTAINER_BEGINS = 'feitian: booting';
+/** Its exit code if it cannot write its files. */
+export const SETUP_FAILED_CODE = 99;
 
 /**
  * The first process of a container. It does what cloud-init does for a virtual machine, which would take seconds and is in few container images. It runs
@@ -55,6 +57,7 @@ export const CONTAINER_BEGINS = 'feitian: booting';
 export function containerScriptOf({ name, id, keys }: Facts, { host, login }: MachineKeys): string {
   const print = (...lines: string[]): string => shellWords(['printf', '%s\\n', ...lines]);
   return `set -e
+trap 'exit ${SETUP_FAILED_CODE}' EXIT
 echo ${CONTAINER_BEGINS}
 mkdir -p /run/systemd/network
 ${print('[Match]', 'Name=host0', '[Link]', 'Unmanaged=yes')} >/run/systemd/network/00-feitian.network
@@ -75,6 +78,7 @@ if [ "$(cat /etc/feitian-machine 2>/dev/null)" != ${id} ]; then
   umask 022
   ${print(id)} >/etc/feitian-machine
 fi
+trap - EXIT
 exec /sbin/init cloud-init=disabled
 `;
 }

@@ -1,6 +1,7 @@
 /** Who may reach which port. */
 import { EcsError, type Machine, OUTSIDE } from '../contract.ts';
 import type { Rule } from '../work-contract.ts';
+import { contains } from './addresses.ts';
 
 type Member = Pick<Machine, 'name' | 'group'>;
 type Rules = Pick<Machine, 'ports' | 'reaches'>;
@@ -24,6 +25,18 @@ export function hasRule({ ports, reaches }: Rules, { port, from, to }: Pick<Rule
   if (from === undefined) return reaches.some((each) => each.network === to && each.port === port);
   const open = ports.find((each) => each.port === port);
   return from === OUTSIDE ? open?.routerPort !== undefined : (open?.from.includes(from) ?? false);
+}
+
+/** The other rules that let through all or some of what this one does, each as `<from> <to:port>`. `all`: the machines of the cluster. */
+export function rulesBeside(machine: Machine, { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>, all: readonly Member[]): string[] {
+  if (from === undefined)
+    return machine.reaches
+      .filter((each) => each.port === port && each.network !== to && (contains(each.network, to!) || contains(to!, each.network)))
+      .map(({ network }) => `${machine.name} ${network}:${port}`);
+  const sources = all.filter((each) => isCalled(each, from));
+  return (machine.ports.find((each) => each.port === port)?.from ?? [])
+    .filter((name) => name !== from && sources.some((each) => isCalled(each, name)))
+    .map((name) => `${name} ${machine.name}:${port}`);
 }
 
 const RULES_MAX = 100;

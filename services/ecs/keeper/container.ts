@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { DISK_BYTES_MAX, EcsError, MIB } from '../contract.ts';
 import { gatewayOf, PREFIX_LENGTH } from '../core/addresses.ts';
-import { CONTAINER_BEGINS, containerScriptOf } from '../core/first-boot.ts';
+import { CONTAINER_BEGINS, containerScriptOf, SETUP_FAILED_CODE } from '../core/first-boot.ts';
 import { findLayout } from '../images.ts';
 import { makeControlGroup } from './control-group.ts';
 import type { Guest, GuestEnd, GuestParts } from './guest.ts';
@@ -62,7 +62,20 @@ export async function startContainer({ machine, keys, boot, sandbox, disk, show,
   await whileAlive(fuse, 'nbdfuse has failed', once(fuse.process.stdout, 'data'));
 
   const nspawn = sandbox.start([
-    ...['unshare', '--mount', 'sh', '-ec', RUN, 'sh', root, file, String(offset), isSmaller ? sizeOn(boot.diskBytes) : '', ...group.directories, '--'],
+    ...[
+      'unshare',
+      '--mount',
+      'sh',
+      '-ec',
+      RUN,
+      'sh',
+      root,
+      file,
+      String(offset),
+      isSmaller ? sizeOn(boot.diskBytes) : '',
+      ...group.directories,
+      '--',
+    ],
     ...['systemd-nspawn', '--quiet', `--directory=${root}`, `--machine=${machine.id}`, `--hostname=${machine.name}`],
     ...['--register=no', '--keep-unit', '--settings=no', '--link-journal=no', '--resolv-conf=off', '--timezone=off'],
     ...['--private-users=pick', '--private-users-ownership=map', `--network-bridge=${BRIDGE}`, '--console=interactive'],
@@ -76,6 +89,8 @@ export async function startContainer({ machine, keys, boot, sandbox, disk, show,
 
   const endOf = (code: number | null): GuestEnd => {
     if (code === 0) return 'poweroff';
+    if (code === SETUP_FAILED_CODE)
+      return new EcsError('GuestFailed', 'its name and keys could not be written; if its disk is full, give it a larger --disk');
     return code === REBOOT_CODE ? 'reboot' : nspawn.failure('the container has ended');
   };
   return {

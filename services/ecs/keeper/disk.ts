@@ -86,10 +86,12 @@ export class Disk {
     this.#options.onRequest('write', data.length, performance.now() - beganMs);
   }
 
-  /** Never shrinks it. */
-  growTo(bytes: number): Promise<void> {
-    return this.#use(async (file) => {
-      if ((await file.read(bytes - 1, 1)).length === 0) await file.truncate(bytes);
+  /** Never shrinks it: a restored disk can be newer than its record. @returns its size */
+  growTo(bytes: number): Promise<number> {
+    return this.#use(async (file, pangu) => {
+      const { size } = await pangu.stat(this.#options.path);
+      if (size < bytes) await file.truncate(bytes);
+      return Math.max(size, bytes);
     });
   }
 

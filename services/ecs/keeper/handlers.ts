@@ -24,9 +24,8 @@ export function keeperCalls(keeper: Keeper, console: GuestConsole) {
     },
     async cloneDisk({ machine, to }) {
       const run = named(machine).running();
-      const { login, vm } = run.running();
-      // In a container, a plain `sync` would wait for all disks of the node.
-      const synced = await problemOf(login.run(vm ? 'sync' : 'sync -f /'));
+      run.running();
+      const synced = await problemOf(run.sync());
       await run.disk.cloneTo(to);
       return synced;
     },
@@ -34,9 +33,8 @@ export function keeperCalls(keeper: Keeper, console: GuestConsole) {
       const { diskBytes } = await named(machine).refresh();
       const run = keeper.running();
       const { guest, login } = run.running();
-      await run.disk.growTo(diskBytes);
-      run.boot.diskBytes = diskBytes;
-      return await problemOf(guest.growDisk(diskBytes, login));
+      run.boot.diskBytes = await run.disk.growTo(diskBytes);
+      return await problemOf(guest.growDisk(run.boot.diskBytes, login));
     },
     move: ({ machine }) => named(machine).move().then(done),
     async attach({ machine, to }, stream) {

@@ -87,7 +87,7 @@ export class Keeper {
   stop(): void {
     this.#stopping.abort();
     this.#departure?.cancel.abort(new Error('its keeper is stopping'));
-    void this.run?.shutDown();
+    void this.run?.shutDown({ isHurried: true });
   }
 
   /** Errors: NotPossible, GuestFailed. */

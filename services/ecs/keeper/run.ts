@@ -39,6 +39,10 @@ export interface Started {
 }
 
 const PRESS_AGAIN_MS = 2_000;
+/** Of the 4 s that a Tubo which stops gives its instances. */
+const SYNC_MS_MAX = 2_500;
+/** A boot that takes longer is a problem. */
+const BOOT_MS_USUAL = { kvm: 90_000, container: 60_000, emulation: 900_000 };
 /** The pause between two logins is this share of the time since the boot. */
 const LOGIN_PAUSE = { share: 0.03, minMs: 50, maxMs: 10_000 };
 
@@ -79,11 +83,20 @@ export class Run {
     void this.disk.close(new Error(why));
   }
 
-  async shutDown(): Promise<void> {
+  /** Writes what the guest has in its caches. Errors: GuestFailed, NotPossible. */
+  async sync(): Promise<void> {
+    const { login, vm } = this.running();
+    // In a container, a plain `sync` would wait for all disks of the node.
+    await login.run(vm ? 'sync' : 'sync -f /');
+  }
+
+  /** `isHurried`: the keeper may be killed before the guest has ended, so the guest syncs first. */
+  async shutDown({ isHurried = false } = {}): Promise<void> {
     if (this.state === 'stopping') return;
     const { parts, state } = this;
     this.state = 'stopping';
     if (!parts || state === 'arriving') return this.kill('it was stopped before it ran');
+    if (isHurried) await Promise.race([this.sync().catch(() => {}), pause(SYNC_MS_MAX, this.disk.ended)]);
     for (let waitedMs = 0; waitedMs < SHUTDOWN_MS_MAX && !this.disk.ended.aborted; waitedMs += PRESS_AGAIN_MS) {
       await parts.guest.pressPowerButton().catch(() => {}); // it has just ended
       await pause(PRESS_AGAIN_MS, this.disk.ended);
@@ -118,7 +131,7 @@ export class Run {
     const [keys, network] = await Promise.all([
       ensureKeys(nuwa, machine.id, sandbox.directory),
       Network.open(sandbox, firewall()),
-      isArriving || disk.acquire().then(() => disk.growTo(boot.diskBytes)),
+      isArriving || disk.acquire().then(async () => (boot.diskBytes = await disk.growTo(boot.diskBytes))),
     ]);
     const serveDisk = async (bytes: () => number): Promise<string> => {
       await sandbox.listen('disk', (socket) => {
@@ -154,6 +167,8 @@ export class Run {
       if (this.state !== 'starting') return;
       this.problem = error && isRefusal(error) ? `it refuses the login of "ecs ssh" (${reasonOf(error)})` : undefined;
       if (!error || (this.problem && !isFirst)) [this.state, this.wasUp] = ['running', true];
+      else if (Date.now() - this.boot.atMs > BOOT_MS_USUAL[this.boot.engine])
+        this.problem ??= 'its sshd does not answer; its console may say why';
       const { share, minMs, maxMs } = LOGIN_PAUSE;
       await pause(Math.min(maxMs, Math.max(minMs, (Date.now() - this.boot.atMs) * share)), ended);
     }

@@ -34,7 +34,7 @@ export function commandsOf(cluster: () => TestCluster) {
     record,
     keeper,
     status: async (name: string): Promise<MachineStatus> =>
-      await statusOf({ ...cluster(), cluster: cluster().cluster.info }, await record(name)),
+      await statusOf({ ...cluster(), cluster: cluster().cluster.info }, await record(name), cluster().dir),
     bootOf: async (name: string): Promise<string> => (await until(`the keeper of ${name}`, () => keeper(name))).boot!.id,
     /** Waits until a later boot than this one accepts a login. */
     async untilBootedAgain(name: string, boot: string): Promise<void> {

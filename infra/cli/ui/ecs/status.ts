@@ -1,15 +1,15 @@
 /** What `ecs ls` and `ecs status` show. */
 import { Routes } from '../../../../services/dayu/client.ts';
 import { Keepers, Machines } from '../../../../services/ecs/client.ts';
-import { applicationOf, type Kind, kindOf, type Machine, MIB, OUTSIDE } from '../../../../services/ecs/contract.ts';
-import { type MachineState, problemsOf, stateOf } from '../../../../services/ecs/core/findings.ts';
+import { applicationOf, type Kind, kindOf, lockPath, type Machine, MIB, OUTSIDE } from '../../../../services/ecs/contract.ts';
+import { halfMade, type MachineState, problemsOf, stateOf } from '../../../../services/ecs/core/findings.ts';
 import { sshPortOf } from '../../../../services/ecs/core/service.ts';
 import type { ClusterInfo } from '../../../cluster/cluster-file.ts';
 import type { Membership } from '../cluster.ts';
 import { shownLines, shownName } from '../shown.ts';
 import { renderTable, right } from '../table.ts';
 import { formatBytes, formatTime } from '../units.ts';
-import type { WorkflowAtWork } from '../workflow-at-work.ts';
+import { type WorkflowAtWork, workflowAtWork } from '../workflow-at-work.ts';
 
 export interface MachineStatus {
   name: string;
@@ -31,22 +31,25 @@ export function routerAddress({ router }: ClusterInfo, port: number | undefined)
   return router && port !== undefined ? `${router.http.slice(0, router.http.lastIndexOf(':'))}:${port}` : null;
 }
 
-export async function statusOf(member: Membership, record: Machine): Promise<MachineStatus> {
+/** `dir`: of the cluster. */
+export async function statusOf(member: Membership, record: Machine, dir: string): Promise<MachineStatus> {
   const { name, engine, node = null, address } = record;
   const [keeper, closedPorts] = await Promise.all([
     new Keepers(member).status(record),
     new Routes(member.nuwa).closedPorts(applicationOf(name)),
   ]);
+  const isAbandoned = record.phase !== undefined && !(await workflowAtWork(member, lockPath(name), dir));
+  const half = isAbandoned && (await new Machines(member.nuwa).find(name))?.phase ? [halfMade(record)] : [];
   const closed = closedPorts.map(({ host, port, reason }) => `the router on ${host} cannot open port ${port}: ${reason}`);
   return {
     ...{ name, state: stateOf(record, keeper), kind: kindOf(engine), node, ssh: routerAddress(member.cluster, sshPortOf(record)), address },
-    problems: [...problemsOf(record, keeper, Date.now()), ...closed],
+    problems: [...half, ...problemsOf(record, keeper, Date.now()), ...closed],
     ...{ bootedAtMs: keeper?.boot?.atMs, sentBytes: keeper?.sentBytes, record },
   };
 }
 
-export async function allStatuses(member: Membership): Promise<MachineStatus[]> {
-  return await Promise.all((await new Machines(member.nuwa).list()).map((record) => statusOf(member, record)));
+export async function allStatuses(member: Membership, dir: string): Promise<MachineStatus[]> {
+  return await Promise.all((await new Machines(member.nuwa).list()).map((record) => statusOf(member, record, dir)));
 }
 
 const kindText = ({ engine }: Machine): string => (engine === 'emulation' ? 'vm (emulated)' : kindOf(engine));

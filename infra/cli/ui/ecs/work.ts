@@ -1,5 +1,6 @@
 import type { z } from 'zod';
 import { Machines } from '../../../../services/ecs/client.ts';
+import type { Machine } from '../../../../services/ecs/contract.ts';
 import { isCalled } from '../../../../services/ecs/core/rules.ts';
 import { CARE_WORKFLOW, type MachineResult, machineWorkflowId } from '../../../../services/ecs/work-contract.ts';
 import { asTyped, say } from '../action.ts';
@@ -22,17 +23,28 @@ export function runWork<Schema extends z.ZodType<{ machine: string }>>(
 ): Promise<MachineResult | undefined> {
   const { machine: name } = given;
   const [workflowId, status] = [machineWorkflowId(name), `feitian ecs status ${name}`];
-  return runSteps(dir, { type, name, workflowId, schema, given, fields: FIELDS, status, waitsFor: CARE_WORKFLOW });
+  return runSteps(dir, {
+    type,
+    name,
+    workflowId,
+    schema,
+    given,
+    fields: FIELDS,
+    status,
+    waitsFor: CARE_WORKFLOW,
+    cancels: 'force' in given && given.force === true,
+  });
 }
 
-/** Runs `work` for a machine, or for each one of a group in turn. It stops at the first failure, and after Ctrl-C. */
+/** Runs `work` for a machine, or for each one of a group in turn. It stops at the first failure, and after Ctrl-C. `choose`: leaves some out. */
 export async function forEachCalled(
   dir: string,
   name: string,
   work: (machine: string) => Promise<MachineResult | undefined>,
+  choose = (members: Machine[]): Machine[] => members,
 ): Promise<MachineResult[] | undefined> {
   const all = await inCluster(dir, ({ nuwa }) => new Machines(nuwa).list());
-  const names = all.filter((each) => isCalled(each, name)).map((each) => each.name);
+  const names = choose(all.filter((each) => isCalled(each, name))).map((each) => each.name);
   const results: MachineResult[] = [];
   let isComplete = false;
   try {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { freeAddress, gatewayOf, isNetwork } from '../../../../services/ecs/core/addresses.ts';
-import { hasRule, linkName, linksOf, withoutNames, withRule } from '../../../../services/ecs/core/rules.ts';
+import { hasRule, linkName, linksOf, rulesBeside, withoutNames, withRule } from '../../../../services/ecs/core/rules.ts';
 import { createSchema, ruleSchema } from '../../../../services/ecs/work-contract.ts';
 import { machineOf } from './records.ts';
 
@@ -36,6 +36,14 @@ describe('rules', () => {
   });
 });
 
+test('the end of a rule finds the others that keep its port open', () => {
+  const reaches = ['10.1.0.0/16', '10.1.2.3', '10.2.0.0/16'].map((network) => ({ network, port: 80 }));
+  const db = machineOf('db', { ports: [{ port: 80, from: ['web', 'web-1', 'app'] }], reaches });
+  const all = [machineOf('web-1', { group: 'web' }), machineOf('app')];
+  expect(['web', 'web-1', 'app'].map((from) => rulesBeside(db, { port: 80, from }, all))).toEqual([['web-1 db:80'], ['web db:80'], []]);
+  expect(reaches.map(({ network: to }) => rulesBeside(db, { port: 80, to }, all))).toEqual([['db 10.1.2.3:80'], ['db 10.1.0.0/16:80'], []]);
+});
+
 test('each machine gets a network of its own', () => {
   const taken = new Set<string>();
   for (let i = 0; i < 65; i++) taken.add(freeAddress(taken));
@@ -46,6 +54,11 @@ test('each machine gets a network of its own', () => {
 });
 
 describe('documents', () => {
+  test('refuse the address of a machine, which would lead into the network of the node', () => {
+    const isTaken = (to: string) => ruleSchema.safeParse({ machine: 'dev', allow: true, port: 80, to }).success;
+    expect(['10.99.0.6', '10.99.3.0/24', '10.98.0.6', '10.0.0.0/8'].map(isTaken)).toEqual([false, false, true, true]);
+  });
+
   test.each(['10.0.0.1 accept', '10.0.0.1\n', '010.0.0.1', '10.0.0.256', '10.0.0.0/33', '10.0.0', 'example.org'])(
     'refuse the network %j',
     (to) => {

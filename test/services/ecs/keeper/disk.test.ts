@@ -22,7 +22,7 @@ async function newDisk(path: string) {
     onTestFinished(() => disk.close());
     return {
       disk,
-      take(): Promise<void> {
+      take(): Promise<number> {
         record.owner = name;
         return disk.acquire().then(() => disk.growTo(BYTES));
       },
@@ -97,7 +97,7 @@ test('growing waits at a quota until there is room, and never shrinks', async ()
   await expect.poll(() => a.disk.wait?.why).toContain('EDQUOT');
   await cluster.pangu.setQuota('/small', null);
   await grown;
-  await a.disk.growTo(BYTES);
+  expect(await a.disk.growTo(BYTES)).toBe(3 * BYTES);
   await a.disk.close();
   expect((await cluster.pangu.stat('/small/disk')).size).toBe(3 * BYTES);
 });

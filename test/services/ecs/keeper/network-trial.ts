@@ -9,8 +9,15 @@ import { text } from 'node:stream/consumers';
 import { BRIDGE, Network } from '../../../../services/ecs/keeper/network.ts';
 import { childOf, Sandbox } from '../../../../services/ecs/keeper/sandbox.ts';
 
-const OWN = { public: '203.0.113.5', cluster: '203.0.113.6', private: '192.168.7.1', linkLocal: '169.254.7.7', shared: '100.64.7.1' };
-const TARGETS = { ...OWN, node: '10.0.2.2', gateway: '10.99.0.1', machine: '10.99.0.6' };
+const OWN = {
+  public: '203.0.113.5',
+  cluster: '203.0.113.6',
+  private: '192.168.7.1',
+  linkLocal: '169.254.7.7',
+  shared: '100.64.7.1',
+  machine: '10.99.0.6',
+};
+const TARGETS = { ...OWN, node: '10.0.2.2', gateway: '10.99.0.1' };
 const commands = ['link set lo up', ...Object.values(OWN).map((address) => `address add ${address}/32 dev lo`)];
 execFileSync('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n` });
 for (const port of [80, 81]) await once(createServer((socket) => socket.on('error', () => {}).end()).listen(port, '0.0.0.0'), 'listening');

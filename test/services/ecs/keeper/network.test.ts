@@ -12,7 +12,7 @@ test.skipIf(lacks.container)('a guest reaches public addresses, and others only 
   const { stdout } = await promisify(execFile)('unshare', ['--net', process.execPath, '--import', 'tsx', trial]);
   expect(JSON.parse(stdout)).toEqual({
     withoutRules: ['public'],
-    withRules: ['public', 'private', 'node', 'machine'],
+    withRules: ['public', 'private', 'machine', 'node'],
     otherPort: ['public'],
     withAll: ['public', 'cluster', 'private', 'linkLocal', 'shared'],
   });
