@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
 import { cpus } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
@@ -84,6 +85,7 @@ async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs
       'seconds until all are done': seconds.at(-1)!,
       'seconds until the first is done': seconds[0]!,
       'places off the order of submission, mean': await placesOffOrder(ended),
+      'MiB of masters and worker, at most': await peakMibOfMasters(cluster),
       'events of one': events.length,
       'workflow tasks of one': events.filter(({ eventType }) => eventType === EVENT_TYPE_WORKFLOW_TASK_COMPLETED).length,
       ...figuresOf('processor ms a job', used),
@@ -150,6 +152,12 @@ async function runJob(cluster: TestCluster, document: object): Promise<WorkflowH
   const handle = await cluster.submit(document);
   await resultOf(handle);
   return handle;
+}
+
+/** All masters and the worker share a process here. */
+async function peakMibOfMasters({ cluster }: TestCluster): Promise<number> {
+  const { pid } = cluster.info.processes.find(({ role }) => role === 'masters')!;
+  return Number(/^VmHWM:\s+(\d+)/m.exec(await readFile(`/proc/${pid}/status`, 'utf8'))![1]) / 1_024;
 }
 
 /** How far the order in which jobs ended is from the one in which Temporal took them. In a random order it is a third of their number. */
