@@ -62,6 +62,8 @@ export const keeperService = defineService(KEEPER_SERVICE, {
     status: idempotentMethod({ request: named, response: keeperStatusSchema, access: access('read') }),
     /** Ends the guest at once, if the record says that it should not run. */
     cutPower: idempotentMethod({ request: named, access: access('run') }),
+    /** Shuts the guest down before its cluster stops. If the keeper still runs 90 s later, it boots again. */
+    rest: idempotentMethod({ request: named, access: access('run') }),
     /** Lets the guest sync, and clones the disk to this path in Pangu, unless that exists. Errors: NotPossible, if no guest runs. */
     cloneDisk: idempotentMethod({ request: named.extend({ to: z.string() }), response: withProblem, access: access('run') }),
     /** Gives the disk the size of the record, and grows the root file system. Errors: NotPossible, if no guest runs. */

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { dayuAgentOf } from '../../infra/cli/ui/dayu.ts';
+import { shutDownMachines } from '../../infra/cli/ui/ecs/local-machines.ts';
 import { sendSignal } from '../../services/base/process.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { commandsOf, expectCounted, KEEPER, pidsOf } from '../services/ecs/commands.ts';
@@ -33,6 +34,16 @@ export const ecsFaultsSuite = (cluster: () => TestCluster) =>
       const loops = readdirSync('/sys/block').map((device) => `/sys/block/${device}/loop/backing_file`);
       expect([`/tmp/${sandbox}`, ...groups].filter(existsSync)).toEqual([]);
       expect(loops.filter((file) => existsSync(file) && readFileSync(file, 'utf8').includes(sandbox))).toEqual([]);
+    });
+
+    test('has even what it had not synced after the first step of "feitian down"', async () => {
+      const [machine, boot] = [await record('count'), await bootOf('count')];
+      await ssh('count', 'echo unsynced >late');
+      await shutDownMachines(cluster().dir);
+      expect(pidsOf(machine, /init/)).toEqual([]);
+      process.kill(pidsOf(machine, KEEPER)[0]!, 'SIGKILL');
+      await untilBootedAgain('count', boot);
+      expect(await ssh('count', 'cat late')).toBe('unsynced');
     });
 
     test("goes on after SIGKILL of its node's agent and chunk server", async () => {

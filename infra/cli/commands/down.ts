@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import { attachCluster, deleteClusterData, stopCluster } from '../../cluster/launch.ts';
 import { clusterDirectory, layoutOf } from '../../cluster/layout.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
-import { asTyped, print, printJson, say } from '../ui/action.ts';
-import { runningMachines } from '../ui/ecs/local-machines.ts';
+import { asTyped, print, printJson } from '../ui/action.ts';
+import { shutDownMachines } from '../ui/ecs/local-machines.ts';
 import { temporalConfig } from '../ui/temporal.ts';
 import { formatMs } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
@@ -39,9 +39,7 @@ async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
       asTyped(`feitian: these jobs run, and ${deleteData ? 'end here' : 'go on after the next feitian up'}: ${named}\n`),
     );
   }
-  const machines = deleteData ? [] : runningMachines(place);
-  if (machines.length > 0)
-    say(`these machines get 4 s to sync and shut down, and then lose their power (feitian ecs stop waits longer): ${machines.join(', ')}`);
+  if (!deleteData) await shutDownMachines(place);
   const stopped = await stopCluster(place);
   if (isWrittenByHand(place))
     throw new Error(

@@ -28,7 +28,8 @@ export function problemsOf(machine: Machine, keeper: KeeperStatus | undefined, n
   const { diskWait, problem } = keeper ?? {};
   const waitMs = diskWait ? nowMs - diskWait.sinceMs : 0;
   return [
-    stateOf(machine, keeper) === 'unknown' && `its keeper on ${node} does not answer`,
+    stateOf(machine, keeper) === 'unknown' &&
+      `its keeper on ${node} does not answer; after a restore, run: feitian ecs start ${machine.name}`,
     stuck,
     problem,
     waitMs >= DISK_WAIT_MS_MIN && `its disk has waited for Pangu for ${Math.round(waitMs / 1_000)} s: ${diskWait!.why}`,

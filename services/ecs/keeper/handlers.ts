@@ -22,6 +22,7 @@ export function keeperCalls(keeper: Keeper, console: GuestConsole) {
       if ((await named(machine).refresh()).wanted === 'stopped') keeper.run?.kill('its power was cut');
       return {};
     },
+    rest: ({ machine }) => named(machine).rest().then(done),
     async cloneDisk({ machine, to }) {
       const run = named(machine).running();
       run.running();

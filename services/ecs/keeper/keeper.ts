@@ -19,6 +19,7 @@ import { Run, type RunServices } from './run.ts';
 export type KeeperServices = Omit<RunServices, 'firewall'> & Pick<ConnectionServices, 'kuafu' | 'node' | 'host'> & { onBoot(): void };
 
 const BOOT_AGAIN = { firstMs: 500, maxMs: 30_000 };
+const REST_MS = 90_000;
 
 export class Keeper {
   /** The newest record that it has seen. */
@@ -35,6 +36,7 @@ export class Keeper {
   #last: Pick<KeeperStatus, 'failures' | 'problem' | 'wasCutOff'> = { failures: 0 };
   /** Of the run that has arrived and was told to go on. */
   #resumed: string | undefined;
+  #resting: NodeJS.Timeout | undefined;
   #departure: { done: Promise<void>; cancel: AbortController; sentBytes: number } | undefined;
 
   constructor(services: KeeperServices, machine: Machine) {
@@ -90,6 +92,16 @@ export class Keeper {
     void this.run?.shutDown({ isHurried: true });
   }
 
+  /** Shuts the guest down while Pangu is still there. Resolves when it has ended. */
+  async rest(): Promise<void> {
+    clearTimeout(this.#resting);
+    this.#resting = setTimeout(() => {
+      this.#resting = undefined;
+      this.#see(this.machine);
+    }, REST_MS).unref();
+    await Promise.all([this.run?.shutDown({ isHurried: true }), this.run?.ended]);
+  }
+
   /** Errors: NotPossible, GuestFailed. */
   async move(): Promise<void> {
     const { moveTo, node } = await this.refresh();
@@ -125,7 +137,7 @@ export class Keeper {
   }
 
   #shouldRun({ node, wanted }: Machine): boolean {
-    return node === this.#services.node && wanted === 'running';
+    return node === this.#services.node && wanted === 'running' && !this.#resting;
   }
 
   async #boot(): Promise<void> {

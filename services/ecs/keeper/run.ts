@@ -39,7 +39,7 @@ export interface Started {
 }
 
 const PRESS_AGAIN_MS = 2_000;
-/** Of the 4 s that a Tubo which stops gives its instances. */
+/** A Tubo that stops gives its instances only 4 s. */
 const SYNC_MS_MAX = 2_500;
 /** A boot that takes longer is a problem. */
 const BOOT_MS_USUAL = { kvm: 90_000, container: 60_000, emulation: 900_000 };

@@ -11,7 +11,7 @@ import { shownLines } from '../shown.ts';
 const FIELDS = {
   ...{ machine: 'the name', snapshot: 'the name of the snapshot', 'from.machine': 'the name', 'from.snapshot': 'the name of the snapshot' },
   ...{ memoryMiB: '--memory', diskBytes: '--disk', quotaGroup: '--quota-group', routerPort: '--router-port' },
-  ...{ port: 'the port', from: '<from>', to: '<to>' },
+  ...{ port: 'the port', from: '<from>', to: 'the target' },
 };
 
 /** Runs a workflow of a machine, and shows its steps. @returns undefined after Ctrl-C, which does not stop it */

@@ -38,7 +38,7 @@ describe('the state', () => {
 
   test('is unknown while the keeper does not answer, also if the machine should stop', () => {
     for (const wanted of ['running', 'stopped'] as const) expect(stateOf(machineOf('dev', { wanted }), undefined)).toBe('unknown');
-    expect(problemsOf(machineOf('dev'), undefined, 0)).toEqual(['its keeper on n1 does not answer']);
+    expect(problemsOf(machineOf('dev'), undefined, 0)).toEqual([expect.stringMatching(/^its keeper on n1 does not answer/)]);
   });
 
   test('is stopped only when the guest has ended', () => {
