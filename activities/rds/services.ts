@@ -1,7 +1,4 @@
-import { ApplicationFailure } from '@temporalio/activity';
-import { DayuError } from '../../services/dayu/contract.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
-import { RdsError } from '../../services/rds/contract.ts';
 import type { DayuServices } from '../dayu/services.ts';
 import type { FuxiServices } from '../fuxi/services.ts';
 import type { RunLockServices } from '../run-lock.ts';
@@ -11,13 +8,4 @@ export interface RdsServices extends RunLockServices, Pick<DayuServices, 'dayuMa
   kuafu: KuafuClient;
   /** Kuafu addresses of the servers of Nuwa. */
   nuwaServers: readonly string[];
-}
-
-/** Turns refusals into failures that are not retried. Other errors, such as a service that is away, are retried. */
-export function explained<Request, Result>(activity: (request: Request) => Promise<Result>): (request: Request) => Promise<Result> {
-  return (request) =>
-    activity(request).catch((error) => {
-      if (!(error instanceof RdsError || error instanceof DayuError)) throw error;
-      throw ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason });
-    });
 }

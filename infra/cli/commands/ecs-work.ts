@@ -1,5 +1,5 @@
 /** The verbs of `feitian ecs` that run a workflow and wait for it. */
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { MIB } from '../../../services/ecs/contract.ts';
 import {
   type Create,
@@ -12,7 +12,7 @@ import {
   stopSchema,
 } from '../../../services/ecs/work-contract.ts';
 import { say, UsageError } from '../ui/action.ts';
-import { collect, positiveSize, wholeNumber } from '../ui/arguments.ts';
+import { collect, cores, positiveSize, wholeNumber } from '../ui/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
 import { readPublicKeys } from '../ui/ecs/public-keys.ts';
 import { allStatuses, listText, type MachineStatus } from '../ui/ecs/status.ts';
@@ -33,11 +33,6 @@ interface NewOptions extends SizeOptions {
 }
 
 type ForceOptions = VerbOptions & { force?: boolean };
-
-function cores(text: string): number {
-  if (!(Number(text) > 0)) throw new InvalidArgumentError('not a number above 0.');
-  return Number(text);
-}
 
 /** `defaults`: whether the help names those of a new machine. */
 function withSize(command: Verb, defaults = false): Verb {

@@ -1,6 +1,6 @@
 /** The verbs of `feitian rds` that run a workflow and wait for it. */
 import { rm } from 'node:fs/promises';
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { storeAddress } from '../../../services/backup/client.ts';
 import { Records } from '../../../services/rds/client.ts';
 import {
@@ -14,7 +14,7 @@ import {
 } from '../../../services/rds/work-contract.ts';
 import { MOMENT_EXAMPLES, parseMoment } from '../../backup/archive/moment-text.ts';
 import { asTyped, say, UsageError } from '../ui/action.ts';
-import { collect, positiveDuration, positiveSize, wholeNumber } from '../ui/arguments.ts';
+import { collect, cores, positiveDuration, positiveSize, wholeNumber } from '../ui/arguments.ts';
 import { clusterIn, inCluster } from '../ui/cluster.ts';
 import { type Address, addressOf, loginOf, passwordsDirectory, routerHost } from '../ui/rds/address.ts';
 import { runWork } from '../ui/rds/work.ts';
@@ -30,17 +30,12 @@ interface SizeOptions extends VerbOptions {
 }
 type NewOptions = SizeOptions & { port?: number; backups?: string };
 
-function share(text: string): number {
-  if (!(Number(text) > 0)) throw new InvalidArgumentError('not a number above 0.');
-  return Number(text);
-}
-
 /** `defaults`: whether the help names those of a new database. */
 function withSize(command: Verb, defaults = false): Verb {
   const standard = (text: string): string => (defaults ? ` (default: ${text})` : '');
   return command
     .option('--instances <number>', `1, 2 or 3: the primary and its standbys, each on a node of its own${standard('1')}`, wholeNumber)
-    .option('--cpu <cores>', `processors that each instance takes of its node${standard('0.25')}`, share)
+    .option('--cpu <cores>', `processors that each instance takes of its node${standard('0.25')}`, cores)
     .option('--memory <size>', `memory of each instance${standard('512MiB')}`, positiveSize)
     .option('--disk <size>', `limit for the files of each instance, with their log${standard('10GiB')}`, positiveSize)
     .option('--keep <time>', `how far back every moment can be restored${standard('7d')}`, positiveDuration)

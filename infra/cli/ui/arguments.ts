@@ -15,6 +15,11 @@ export function positiveNumber(text: string): number {
   return wholeNumber(text) || refuse('not a whole number above 0.');
 }
 
+/** Processors, also a part of one. */
+export function cores(text: string): number {
+  return Number(text) > 0 ? Number(text) : refuse('not a number above 0.');
+}
+
 /** The number of replicas. */
 export function copies(text: string): number {
   const number = Number(text);

@@ -1,0 +1,17 @@
+import { ApplicationFailure } from '@temporalio/activity';
+import type { FeitianError } from '../services/base/errors.ts';
+
+type Refusal = abstract new (...args: never[]) => FeitianError;
+
+/** Turns errors of these classes into failures that are not retried. Other errors, such as a service that is away, are retried. */
+export function withRefusals<Activities extends Record<string, (request: never) => Promise<unknown>>>(
+  refusals: readonly Refusal[],
+  activities: Activities,
+): Activities {
+  const refuse = (error: FeitianError): never => {
+    if (!refusals.some((refusal) => error instanceof refusal)) throw error;
+    throw ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason });
+  };
+  const wrapped = Object.entries(activities).map(([name, activity]) => [name, (request: never) => activity(request).catch(refuse)]);
+  return Object.fromEntries(wrapped) as Activities;
+}
