@@ -1,4 +1,5 @@
 import { dayuMasterRole } from '../services/dayu/role.ts';
+import { ecsBridgeRole } from '../services/ecs/role.ts';
 import { fuxiMasterRole } from '../services/fuxi/role.ts';
 import { kuafuProxyRole } from '../services/kuafu/role.ts';
 import { nuwaRole } from '../services/nuwa/role.ts';
@@ -28,6 +29,7 @@ const ALL = [
   ossRole,
   { ...otsRole, load: async () => (await import('./ots.ts')).start },
   odpsRole,
+  ecsBridgeRole,
   kuafuProxyRole,
 ] as const satisfies readonly Role[];
 export type RoleName = (typeof ALL)[number]['name'];

@@ -1,13 +1,16 @@
-import { Routes } from '../../services/dayu/client.ts';
-import { Keepers, Machines } from '../../services/ecs/client.ts';
-import { applicationOf, EcsError, type Machine, OUTSIDE } from '../../services/ecs/contract.ts';
+import { childrenOf, Routes } from '../../services/dayu/client.ts';
+import { BRIDGE_SERVICE, Keepers, Machines } from '../../services/ecs/client.ts';
+import { applicationOf, EcsError, type Machine, NODES, OUTSIDE } from '../../services/ecs/contract.ts';
 import { isCalled, linkName, mayReach, rulesBeside, withRule } from '../../services/ecs/core/rules.ts';
 import { routeOf, routesOf } from '../../services/ecs/core/service.ts';
 import type { Rule } from '../../services/ecs/work-contract.ts';
+import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import { beating } from '../beating.ts';
 import { RouterPorts } from './router-ports.ts';
 import type { EcsServices } from './services.ts';
 
+const NO_BRIDGE =
+  'this needs a bridge, and none runs; start a local cluster as root with "feitian up --ecs-bridge", or each computer of another with the role ecs-bridge';
 const LOOK_MS = 50;
 const APPLY_MS_MAX = 10_000;
 
@@ -20,7 +23,9 @@ export function createChangeMachineRule(services: EcsServices) {
     const [machine] = (await machines.admit(async (all) => {
       const own = all.find(({ name }) => name === rule.machine)!;
       sources = all.filter((each) => from !== undefined && isCalled(each, from));
-      if (allow && from !== undefined && from !== OUTSIDE && sources.length === 0)
+      if (allow && from === NODES && (await childrenOf(services.nuwa, `${SERVICES_PATH}/${BRIDGE_SERVICE}`)).length === 0)
+        throw new EcsError('NotPossible', NO_BRIDGE);
+      if (allow && from !== undefined && from !== OUTSIDE && from !== NODES && sources.length === 0)
         throw new EcsError('UnknownMachine', `there is no machine or group ${from}; see: feitian ecs ls`);
       let routerPort = routesOf(own)[routeOf(port)];
       if (allow && from === OUTSIDE && (routerPort === undefined || (rule.routerPort ?? routerPort) !== routerPort))

@@ -48,6 +48,8 @@ const knownSchema = z.object({
   requireSubmitter: z.boolean().optional(),
   /** Whether programs of jobs run as users of their own. */
   fence: z.boolean().optional(),
+  /** Whether it runs a bridge of machines. */
+  ecsBridge: z.boolean().optional(),
   /** Directories of this machine whose files jobs may use. */
   sharedDirectories: z.array(z.string()).optional(),
 });

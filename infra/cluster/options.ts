@@ -49,6 +49,8 @@ export const clusterOptionsSchema = z.object({
   requireSubmitter: z.boolean().default(false),
   /** Programs of jobs run as users of their own. Needs root. @default false */
   fence: z.boolean().default(false),
+  /** Programs on this computer can reach machines at their addresses. Needs root. @default false */
+  ecsBridge: z.boolean().default(false),
   /** Absolute paths of directories whose files jobs may use. @default none */
   sharedDirectories: z.array(z.string().regex(/^\/[^,]*$/, 'must be an absolute path without a comma')).default([]),
   /** Parts to accept as they are, although they do not match the others. @default none */
@@ -73,6 +75,7 @@ export interface ClusterShape {
   storageOnly?: boolean;
   requireSubmitter?: boolean;
   fence?: boolean;
+  ecsBridge?: boolean;
   sharedDirectories?: string[];
   accept?: PartName[];
   attached: boolean;

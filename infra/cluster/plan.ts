@@ -52,7 +52,7 @@ export interface Place {
 export function placesOf(shape: ClusterShape): Place[] {
   const isPlayed = (role: RoleName): boolean =>
     role !== 'nuwa' &&
-    !roleOf(role).isOptional &&
+    (!roleOf(role).isOptional || (role === 'ecs-bridge' && shape.ecsBridge === true)) &&
     (role !== 'zhongkui' || shape.tls === true) &&
     (!shape.storageOnly || roleOf(role).stops === 'storage');
   const roles = ROLE_NAMES.filter(isPlayed);

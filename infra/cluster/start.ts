@@ -183,6 +183,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     ...(tls ? { tls } : {}),
     ...(shape.requireSubmitter ? { requireSubmitter: true } : {}),
     ...(shape.fence ? { fence: true } : {}),
+    ...(shape.ecsBridge ? { ecsBridge: true } : {}),
     ...(shape.sharedDirectories?.length ? { sharedDirectories: shape.sharedDirectories } : {}),
   };
   const markTemporal = async (): Promise<void> => {

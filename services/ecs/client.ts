@@ -1,4 +1,5 @@
 /** Machines for activities and the command line: their records, keepers, keys and images. */
+export { BRIDGE_SERVICE } from './bridge/registry.ts';
 export { careFacts } from './care-facts.ts';
 export { cloneDisk, type DiskServices } from './clone-disk.ts';
 export { layoutOf, listImages } from './images.ts';

@@ -35,6 +35,8 @@ const ECS_PATH = '/dayu/ecs';
 export const MACHINES_PATH = `${ECS_PATH}/machines`;
 /** All quotas. Every change that takes quota, an address or a port also writes this node, so that two such changes never overlap. */
 export const QUOTAS_PATH = `${ECS_PATH}/quotas`;
+/** For each address of a bridge, the host that has it. */
+export const BRIDGES_PATH = `${ECS_PATH}/bridges`;
 export const keysPath = (id: string): string => `${ECS_PATH}/keys/${id}`;
 export const lockPath = (name: string): string => `${ECS_PATH}/locks/${name}`;
 
@@ -57,12 +59,14 @@ export const DISK_BYTES_MAX = 1024 * GIB;
 
 /** In a rule: all clients of the router. */
 export const OUTSIDE = 'outside';
+/** In a rule: all programs on computers with a bridge, such as jobs and services. */
+export const NODES = 'nodes';
 export const SSH_PORT = 22;
 
 export const machineName = z
   .string()
   .regex(/^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$/, 'must be 1 to 30 lower-case letters, digits and "-", and begin with a letter')
-  .refine((name) => name !== OUTSIDE, 'is reserved for rules');
+  .refine((name) => name !== OUTSIDE && name !== NODES, 'is reserved for rules');
 /** Of images and snapshots. */
 export const diskName = z
   .string()
@@ -99,9 +103,9 @@ export const machineSchema = z.object({
   ...sizeFields,
   /** Public ssh keys that may log in as root. The first boot installs them. */
   keys: z.array(z.string()),
-  /** Its IPv4 address, for itself and for other machines. */
+  /** Its IPv4 address, for itself, for other machines and for the nodes. */
   address: z.string(),
-  /** TCP ports that others may reach. `from`: machines and groups. With `routerPort`, all clients of the router may. */
+  /** TCP ports that others may reach. `from`: machines, groups and `NODES`. With `routerPort`, all clients of the router may. */
   ports: z.array(z.object({ port: portNumber, from: z.array(z.string()), routerPort: portNumber.optional() })),
   /** Closed addresses that it may reach. `network`: an IPv4 address, or a range such as `10.1.0.0/16`. */
   reaches: z.array(z.object({ network: z.string(), port: portNumber })),

@@ -33,6 +33,8 @@ export const keeperStatusSchema = z.object({
   wasCutOff: z.boolean().optional(),
   /** The ports of other machines that it can reach, as `name:port`. */
   links: z.array(z.string()),
+  /** Why the nodes do not reach it, although a rule lets them. */
+  unbridged: z.string().optional(),
   /** Of a guest that is leaving. */
   sentBytes: z.number().optional(),
 });

@@ -1,7 +1,7 @@
 /** The documents of the workflows for machines, and what these answer. */
 import { z } from 'zod';
 import { groupNameSchema } from '../fuxi/groups-contract.ts';
-import { diskName, KINDS, machineName, OUTSIDE, portNumber, sizeFields } from './contract.ts';
+import { diskName, KINDS, machineName, NODES, OUTSIDE, portNumber, sizeFields } from './contract.ts';
 import { contains, isNetwork, MACHINE_NETWORK } from './core/addresses.ts';
 
 const common = { machine: machineName, user: z.string().min(1).max(100).default('default') };
@@ -62,7 +62,7 @@ export const ruleSchema = z
     ...common,
     allow: z.boolean(),
     port: portNumber,
-    from: z.union([z.literal(OUTSIDE), machineName]).optional(),
+    from: z.union([z.literal([OUTSIDE, NODES]), machineName]).optional(),
     to: z
       .string()
       .refine(isNetwork, 'must be an IPv4 address, or a range such as 10.1.0.0/16')

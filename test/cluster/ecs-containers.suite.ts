@@ -54,6 +54,7 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
         /no snapshot none/,
       ];
       expect(messages).toEqual(causes.map((cause) => expect.stringMatching(cause)));
+      expect(await refused('allow', 'nodes', 'dev:22')).toContain('needs a bridge, and none runs');
       expect(await refused('migrate', 'dev')).toContain('--restart shuts it down');
       expect(await refused('resize', 'dev', '--memory', '2g')).toContain('--restart allows that');
       expect(await refused('resize', 'dev', '--disk', '1g')).toContain('cannot shrink');

@@ -7,6 +7,7 @@ import { probeNode } from '../../services/ecs/probe-node.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { skipWithout } from '../helpers/programs.ts';
 import { addDebian } from '../services/ecs/debian.ts';
+import { ecsBridgeSuite } from './ecs-bridge.suite.ts';
 import { ecsContainersSuite } from './ecs-containers.suite.ts';
 import { ecsFaultsSuite } from './ecs-faults.suite.ts';
 import { ecsVmSuite } from './ecs-vm.suite.ts';
@@ -36,5 +37,6 @@ describe.skipIf((lacks.container && noVm) || skipWithout('mmdebstrap', 'machines
   const cluster = (): TestCluster => test;
   if (!lacks.container) ecsContainersSuite(cluster);
   if (!lacks.container) ecsFaultsSuite(cluster);
+  if (!lacks.container) ecsBridgeSuite(cluster);
   if (!noVm) ecsVmSuite(cluster);
 });

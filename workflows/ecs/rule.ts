@@ -1,5 +1,5 @@
 /** Adds or ends a rule about who may reach which port. */
-import { EcsError, OUTSIDE } from '../../services/ecs/contract.ts';
+import { EcsError, NODES, OUTSIDE } from '../../services/ecs/contract.ts';
 import { isLoopback, SLIRP } from '../../services/ecs/core/addresses.ts';
 import { hasRule } from '../../services/ecs/core/rules.ts';
 import { routeOf, routesOf } from '../../services/ecs/core/service.ts';
@@ -22,7 +22,8 @@ export function ecsRule(document: unknown): Promise<MachineResult> {
     }
     if (from !== OUTSIDE) {
       const address = to === undefined ? machine.address : isLoopback(to) && SLIRP.node;
-      return `${who} may reach ${what}${address ? `, at ${address}:${port}` : ''}${late}`;
+      const unbridged = from === NODES && (await steps.look()).status?.unbridged;
+      return `${who} may reach ${what}${address ? `, at ${address}:${port}` : ''}${unbridged ? `, but ${unbridged}` : ''}${late}`;
     }
     const [closed] = (await steps.look()).closedPorts;
     return `port ${routesOf(machine)[routeOf(port)]} of the router leads to ${what}${closed ? `, but ${closed}` : ''}${late}`;

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type Machine, OUTSIDE } from '../../../services/ecs/contract.ts';
+import { type Machine, NODES, OUTSIDE } from '../../../services/ecs/contract.ts';
 import { hasRule } from '../../../services/ecs/core/rules.ts';
 import { type MachineResult, ruleSchema } from '../../../services/ecs/work-contract.ts';
 import { UsageError } from '../ui/action.ts';
@@ -14,8 +14,9 @@ export function registerRules(ecs: Command): void {
   verb(
     ecs,
     'allow <from> <to:port>',
-    `open a TCP port of a machine or group to another one, or to "${OUTSIDE}" at the router; or let a machine reach a private address`,
+    `open a TCP port of a machine or group to another one, to jobs and services on the "${NODES}", or to "${OUTSIDE}" at the router; or let a machine reach a private address`,
     'feitian ecs allow web db:5432',
+    `feitian ecs allow ${NODES} db:5432`,
     `feitian ecs allow ${OUTSIDE} dev:80 --router-port 8080`,
     'feitian ecs allow dev 192.168.1.0/24:443',
   )
@@ -34,7 +35,8 @@ function change(allow: boolean, from: string, target: string, { dir, routerPort 
   const rule = { allow, port: Number(digits), routerPort };
   // Names begin with a letter.
   const [own, other] = /^\d/.test(to) ? [from, { to }] : [to, { from }];
-  if (own === OUTSIDE) throw new UsageError(`"${OUTSIDE}" can only reach machines. Machines reach public addresses without a rule`);
+  if (own === OUTSIDE || own === NODES)
+    throw new UsageError(`"${own}" can only reach machines. Machines reach public addresses without a rule`);
   const choose = (members: Machine[]): Machine[] => {
     if (routerPort !== undefined && members.length > 1) throw new UsageError(`--router-port leads to one machine, and ${own} is a group`);
     const affected = members.filter((each) => allow || hasRule(each, { ...rule, ...other }));

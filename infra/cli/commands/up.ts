@@ -37,6 +37,7 @@ interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, numbe
   tls?: true;
   requireSubmitter?: true;
   fence?: true;
+  ecsBridge?: true;
   sharedDirectory?: string[];
   together?: true;
   accept: PartName[];
@@ -94,6 +95,7 @@ export function register(program: Command): void {
       'jobs must name their submitter, and may only use inputs and outputs that this user may access (programs are not sandboxed); needed at each start',
     )
     .option('--fence', 'run the programs of jobs as users of their own, which cannot read the keys; needs root, at each start')
+    .option('--ecs-bridge', 'give this computer a route to the addresses of machines, 10.99.0.0/16; needs root, at each start')
     .option(
       '--shared-directory <directory>',
       'directory of this machine whose files jobs may use, as file:///…; repeat for each; needed at each start',
@@ -175,6 +177,7 @@ async function up(flags: Flags): Promise<void> {
     tls: flags.tls,
     requireSubmitter: flags.requireSubmitter,
     fence: flags.fence,
+    ecsBridge: flags.ecsBridge,
     sharedDirectories: flags.sharedDirectory,
     together: flags.together,
     accept: flags.accept,
@@ -193,6 +196,8 @@ async function up(flags: Flags): Promise<void> {
       throw new UsageError(`the cluster in ${cluster.dir} runs without --require-submitter; stop it first with: feitian down`);
     if (flags.fence && !info.fence)
       throw new UsageError(`the cluster in ${cluster.dir} runs without --fence; stop it first with: feitian down`);
+    if (flags.ecsBridge && !info.ecsBridge)
+      throw new UsageError(`the cluster in ${cluster.dir} runs without --ecs-bridge; stop it first with: feitian down`);
     const unshared = flags.sharedDirectory?.find((directory) => !info.sharedDirectories?.includes(directory));
     if (unshared !== undefined)
       throw new UsageError(`the cluster in ${cluster.dir} runs without --shared-directory ${unshared}; stop it first with: feitian down`);

@@ -1,9 +1,13 @@
-/** Each machine has a network of four addresses in 10.99.0.0/16: the second is its gateway, the third its own. */
+/** Each machine has a network of four addresses in 10.99.0.0/16: the second is its gateway, the third its own. The last addresses are for bridges. */
 import { EcsError } from '../contract.ts';
 
 export const MACHINE_NETWORK = '10.99.0.0/16';
 export const PREFIX_LENGTH = 30;
-const MACHINES_MAX = 16_384;
+const MACHINES_MAX = 15_360;
+export const BRIDGE_NETWORK = '10.99.240.0/20';
+const BRIDGES_MAX = 4_094;
+/** Leaves room for VXLAN, also in clouds whose packets have only 1,460 bytes. */
+export const BRIDGE_MTU = 1_400;
 
 /** Fixed by slirp4netns. `node` stands for 127.0.0.1 of the node, and `sandbox` is where forwarded connections arrive. */
 export const SLIRP = { node: '10.0.2.2', dns: '10.0.2.3', sandbox: '10.0.2.100' } as const;
@@ -20,6 +24,19 @@ export function freeAddress(taken: ReadonlySet<string>): string {
   }
   throw new EcsError('NoRoom', `a cluster can have ${MACHINES_MAX} machines`);
 }
+
+/** Errors: NoRoom. */
+export function freeBridgeAddress(taken: Pick<ReadonlySet<string>, 'has'>): string {
+  for (let i = 1; i <= BRIDGES_MAX; i++) {
+    const address = `10.99.${240 + (i >> 8)}.${i % 256}`;
+    if (!taken.has(address)) return address;
+  }
+  throw new EcsError('NoRoom', `a cluster can have ${BRIDGES_MAX} bridges`);
+}
+
+/** On the bridges. It goes with the address, so what others remember of it stays true after a move or a restart. */
+export const macOf = (address: string): string =>
+  ['02', '66', ...address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'))].join(':');
 
 export const gatewayOf = (address: string): string => address.replace(/\d+$/, (last) => String(Number(last) - 1));
 

@@ -25,13 +25,14 @@ export const halfMade = ({ name, phase }: Machine): string =>
 
 export function problemsOf(machine: Machine, keeper: KeeperStatus | undefined, nowMs: number): string[] {
   const { node, stuck } = machine;
-  const { diskWait, problem } = keeper ?? {};
+  const { diskWait, problem, unbridged } = keeper ?? {};
   const waitMs = diskWait ? nowMs - diskWait.sinceMs : 0;
   return [
     stateOf(machine, keeper) === 'unknown' &&
       `its keeper on ${node} does not answer; after a restore, run: feitian ecs start ${machine.name}`,
     stuck,
     problem,
+    unbridged && `the nodes do not reach it: ${unbridged}`,
     waitMs >= DISK_WAIT_MS_MIN && `its disk has waited for Pangu for ${Math.round(waitMs / 1_000)} s: ${diskWait!.why}`,
   ].filter((each) => typeof each === 'string');
 }

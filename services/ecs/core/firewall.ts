@@ -1,10 +1,12 @@
 /**
  * The nftables rules in the network namespace of one machine. The guest is behind the bridge `guest`, and the world behind `world`, a device of slirp4netns.
+ * The device `nodes` leads to the bridge of the computer. Its rules keep no state, so its connections survive a migration.
  *
  * The guest may open connections to public addresses, and to what rules allow. Its packets are checked one by one, so a rule that ends also ends its connections.
  */
 import type { Machine } from '../contract.ts';
-import { isLoopback, MACHINE_NETWORK, SLIRP } from './addresses.ts';
+import { BRIDGE_NETWORK, isLoopback, MACHINE_NETWORK, SLIRP } from './addresses.ts';
+import { bridgedPorts } from './rules.ts';
 
 /** Private, shared, link-local (with the metadata services of clouds), multicast and reserved addresses. */
 const CLOSED = [
@@ -18,7 +20,7 @@ const CLOSED = [
   '224.0.0.0/3',
 ];
 
-export interface FirewallFacts extends Pick<Machine, 'address' | 'reaches'> {
+export interface FirewallFacts extends Pick<Machine, 'address' | 'ports' | 'reaches'> {
   /** IPv4 addresses of the cluster's computers. */
   hosts: readonly string[];
   /** Ports of other machines, each with the port on 127.0.0.1 at which the keeper takes their connections. */
@@ -26,8 +28,9 @@ export interface FirewallFacts extends Pick<Machine, 'address' | 'reaches'> {
 }
 
 /** Replaces all rules in one step. */
-export function firewallOf({ address, reaches, hosts, links }: FirewallFacts): string {
+export function firewallOf({ address, ports, reaches, hosts, links }: FirewallFacts): string {
   const lines = (each: readonly string[]): string => each.join('\n    ');
+  const bridged = bridgedPorts({ ports });
   return `flush ruleset
 table inet machine {
   chain prerouting {
@@ -38,6 +41,8 @@ table inet machine {
   chain forward {
     type filter hook forward priority 0; policy drop;
     meta nfproto ipv6 drop
+    iifname "nodes" goto from_nodes
+    oifname "nodes" goto to_nodes
     iifname "world" accept
     ct direction reply accept
     ip daddr ${SLIRP.dns} meta l4proto { tcp, udp } th dport 53 accept
@@ -47,6 +52,19 @@ table inet machine {
     ${lines(reaches.map(({ network, port }) => `ip daddr ${network} tcp dport ${port} accept`))}
     ${lines([...CLOSED, ...hosts].map((network) => `ip daddr ${network} jump refuse`))}
     accept
+  }
+  chain from_nodes {
+    ip saddr != ${BRIDGE_NETWORK} drop
+    ip daddr != ${address} drop
+    icmp type echo-request accept
+    ${lines(bridged.map((port) => `tcp dport ${port} accept`))}
+    goto refuse
+  }
+  chain to_nodes {
+    ip saddr != ${address} drop
+    icmp type echo-reply accept
+    ${lines(bridged.map((port) => `tcp sport ${port} tcp flags & (syn | ack) != syn accept`))}
+    goto refuse
   }
   chain refuse {
     meta l4proto tcp reject with tcp reset

@@ -1,5 +1,5 @@
 /** Who may reach which port. */
-import { EcsError, type Machine, OUTSIDE } from '../contract.ts';
+import { EcsError, type Machine, NODES, OUTSIDE } from '../contract.ts';
 import type { Rule } from '../work-contract.ts';
 import { contains } from './addresses.ts';
 
@@ -11,6 +11,9 @@ export const isCalled = (machine: Member, name: string): boolean => machine.name
 
 export const mayReach = (from: Member, { ports }: Pick<Machine, 'ports'>, port: number): boolean =>
   ports.some((open) => open.port === port && open.from.some((name) => isCalled(from, name)));
+
+export const bridgedPorts = ({ ports }: Pick<Machine, 'ports'>): number[] =>
+  ports.filter(({ from }) => from.includes(NODES)).map(({ port }) => port);
 
 /** The ports of other machines that a machine may reach. */
 export function linksOf(from: Machine, all: readonly Machine[]): { to: Machine; port: number }[] {

@@ -8,6 +8,7 @@ import { persist } from '../../base/persist.ts';
 import { systemRandom } from '../../base/random.ts';
 import type { StreamContext } from '../../kuafu/contract.ts';
 import { EcsError, type Machine } from '../contract.ts';
+import { bridgedPorts } from '../core/rules.ts';
 import type { Boot, KeeperStatus, Piece } from '../keeper-contract.ts';
 import { Keepers } from '../keepers.ts';
 import { Machines } from '../records.ts';
@@ -16,7 +17,16 @@ import type { GuestEnd } from './guest.ts';
 import { receiveGuest, sendGuest } from './migration.ts';
 import { Run, type RunServices } from './run.ts';
 
-export type KeeperServices = Omit<RunServices, 'firewall'> & Pick<ConnectionServices, 'kuafu' | 'node' | 'host'> & { onBoot(): void };
+export type KeeperServices = Omit<RunServices, 'firewall' | 'bridge'> &
+  Pick<ConnectionServices, 'kuafu' | 'node' | 'host'> & { onBoot(): void };
+
+interface News {
+  all?: readonly Machine[];
+  /** The addresses that guests must not reach. */
+  hosts?: readonly string[];
+  /** The sandbox of this computer's bridge. */
+  bridge?: number | null;
+}
 
 const BOOT_AGAIN = { firstMs: 500, maxMs: 30_000 };
 const REST_MS = 90_000;
@@ -31,6 +41,7 @@ export class Keeper {
   readonly #changes = new EventEmitter();
   #all: readonly Machine[] = [];
   #hosts: readonly string[] = [];
+  #bridge: number | null = null;
   #applying: Promise<unknown> = Promise.resolve();
   #applied = { revision: 0, links: [] as string[] };
   #last: Pick<KeeperStatus, 'failures' | 'problem' | 'wasCutOff'> = { failures: 0 };
@@ -53,6 +64,7 @@ export class Keeper {
       ...(run?.wasUp ? { failures: 0, problem: undefined } : {}),
       ...(run?.problem ? { problem: run.problem } : {}),
       ...{ state: run?.state ?? 'stopped', boot: run?.boot, diskWait: run?.disk.wait, sentBytes: this.#departure?.sentBytes },
+      unbridged: run?.unbridged,
     };
   }
 
@@ -62,9 +74,8 @@ export class Keeper {
     return this.run;
   }
 
-  /** Takes news about all machines, or about the addresses that guests must not reach. */
-  follow({ all = this.#all, hosts = this.#hosts }: { all?: readonly Machine[]; hosts?: readonly string[] }): void {
-    [this.#all, this.#hosts] = [all, hosts];
+  follow({ all = this.#all, hosts = this.#hosts, bridge = this.#bridge }: News): void {
+    [this.#all, this.#hosts, this.#bridge] = [all, hosts, bridge];
     const own = all.find(({ id }) => id === this.machine.id);
     this.#see(own ?? this.#removed());
   }
@@ -152,7 +163,12 @@ export class Keeper {
 
   #begin(owner: string, arriving?: Boot): Run {
     const firewall = () => ({ ...this.machine, hosts: this.#hosts, links: this.connections.links });
-    const run = new Run({ ...this.#services, firewall }, this.machine, owner, arriving);
+    const bridge = (): number | undefined => {
+      if (this.machine.owner !== owner || bridgedPorts(this.machine).length === 0) return undefined;
+      if (this.#bridge === null) throw new EcsError('NotPossible', `no bridge runs on the computer of ${this.#services.node}`);
+      return this.#bridge;
+    };
+    const run = new Run({ ...this.#services, firewall, bridge }, this.machine, owner, arriving);
     this.run = run;
     this.#see(this.machine);
     return run;

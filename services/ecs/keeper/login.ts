@@ -6,7 +6,8 @@ import { type Program, startProgram, whileAlive } from './sandbox.ts';
 
 const RUN_MS_MAX = 120_000;
 /** A guest without KVM needs seconds to answer. */
-const OWN_OPTIONS = ['-F', 'none', '-T', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=20'];
+const ANSWER_MS_MAX = 20_000;
+const OWN_OPTIONS = ['-F', 'none', '-T', '-o', 'BatchMode=yes', '-o', `ConnectTimeout=${ANSWER_MS_MAX / 1_000}`];
 
 /** Whether sshd has answered, but does not accept our key, or has another host key. */
 export const isRefusal = ({ message }: Error): boolean => /Permission denied|Host key verification failed/.test(message);
@@ -18,6 +19,16 @@ export class Login {
   constructor(network: Network, options: readonly string[]) {
     this.#network = network;
     this.#options = options;
+  }
+
+  /** Whether sshd answers. Asking costs far less than starting ssh. */
+  async answers(): Promise<boolean> {
+    const socket = await this.#network.connect(SSH_PORT).catch(() => undefined);
+    if (!socket) return false;
+    return await new Promise<boolean>((resolve) => {
+      socket.once('data', () => resolve(true)).setTimeout(ANSWER_MS_MAX);
+      for (const event of ['end', 'error', 'timeout']) socket.on(event, () => resolve(false));
+    }).finally(() => socket.destroy());
   }
 
   /** Runs a shell command as root. Errors: GuestFailed. */

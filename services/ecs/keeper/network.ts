@@ -7,8 +7,9 @@ import { readFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { listenAt } from '../../base/listen-at.ts';
+import { ip, SWITCH } from '../bridge/bridge.ts';
 import { EcsError } from '../contract.ts';
-import { GATEWAY_MAC, gatewayOf, PREFIX_LENGTH, SLIRP } from '../core/addresses.ts';
+import { BRIDGE_MTU, BRIDGE_NETWORK, GATEWAY_MAC, gatewayOf, macOf, PREFIX_LENGTH, SLIRP } from '../core/addresses.ts';
 import { type FirewallFacts, firewallOf } from '../core/firewall.ts';
 import { type Program, type Sandbox, startProgram, whileAlive } from './sandbox.ts';
 
@@ -21,6 +22,7 @@ export class Network {
   readonly #sandbox: Sandbox;
   readonly #forwards = new Map<number, Promise<number>>();
   #rules = '';
+  #plugged: number | undefined;
 
   private constructor(sandbox: Sandbox, slirp: Program) {
     this.#sandbox = sandbox;
@@ -46,6 +48,28 @@ export class Network {
     const rules = firewallOf(facts);
     if (rules !== this.#rules) await this.#sandbox.run(['nft', '-f', '/dev/stdin'], rules);
     this.#rules = rules;
+  }
+
+  /** Connects the machine to the bridge in the sandbox of this process, or to none. One call at a time. */
+  async plug(address: string, bridge: number | undefined): Promise<void> {
+    if (bridge === this.#plugged) return;
+    this.#plugged = undefined;
+    await this.#sandbox.run(['ip', 'link', 'delete', 'nodes']).catch(() => {}); // there is none, or it went with its bridge
+    if (bridge === undefined) return;
+    const port = `m${this.#sandbox.pid}`;
+    const own = `name nodes netns ${this.#sandbox.pid} address ${macOf(address)} mtu ${BRIDGE_MTU}`;
+    await ip(`link add ${own} type veth peer name ${port} netns ${bridge}`);
+    await this.#sandbox.run(['ip', 'link', 'set', port, 'master', SWITCH, 'up'], '', bridge);
+    // With `arp_notify`, all bridges learn at once where the machine is now.
+    const settings = 'cd /proc/sys/net/ipv4; echo 1 >conf/nodes/arp_notify; echo 0 >neigh/nodes/proxy_delay; exec ip -batch -';
+    const commands = [
+      `address add ${gatewayOf(address)}/32 dev nodes`,
+      'link set nodes up',
+      `route add ${BRIDGE_NETWORK} dev nodes`,
+      `neighbour add proxy ${address} dev nodes`,
+    ];
+    await this.#sandbox.run(['sh', '-ec', settings], `${commands.join('\n')}\n`);
+    this.#plugged = bridge;
   }
 
   /** @returns a port on 127.0.0.1 that leads to this port of the guest */

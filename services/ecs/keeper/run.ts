@@ -26,6 +26,8 @@ export interface RunServices extends Pick<DiskOptions, 'connect' | 'onRequest'> 
   nuwa: NuwaClient;
   console: GuestConsole;
   firewall(): FirewallFacts;
+  /** The sandbox of the bridge that the guest should be connected to now. Errors: NotPossible, if it needs one and there is none. */
+  bridge(): number | undefined;
   log: Logger;
 }
 
@@ -49,6 +51,8 @@ const LOGIN_PAUSE = { share: 0.03, minMs: 50, maxMs: 10_000 };
 export class Run {
   state: Exclude<KeeperStatus['state'], 'stopped'>;
   problem: string | undefined;
+  /** Why the nodes do not reach it, although a rule lets them. */
+  unbridged: string | undefined;
   /** Whether sshd has ever answered. */
   wasUp = false;
   /** Its name as `owner` of the record. */
@@ -120,9 +124,17 @@ export class Run {
   /** Applies the present rules. A guest must not go on with rules that have ended. */
   async filter(): Promise<void> {
     this.#filtering = Promise.all([this.started, this.#filtering])
-      .then(([{ network }]) => network.filter(this.#services.firewall()))
+      .then(async ([{ network }]) => {
+        const facts = this.#services.firewall();
+        await network.filter(facts);
+        this.unbridged = await this.#plug(network, facts.address).then(() => undefined, reasonOf);
+      })
       .catch((error) => this.kill(`its firewall could not be changed: ${reasonOf(error)}`));
     if (this.parts) await this.#filtering;
+  }
+
+  async #plug(network: Network, address: string): Promise<void> {
+    await network.plug(address, this.#services.bridge());
   }
 
   async #start(machine: Machine, sandbox: Sandbox, isArriving: boolean): Promise<Started> {
@@ -163,7 +175,8 @@ export class Run {
   async #awaitLogin(login: Login, isFirst: boolean): Promise<void> {
     const { ended } = this.disk;
     while (this.state === 'starting' && !ended.aborted) {
-      const error = await login.run(isFirst ? 'sync -f /' : 'true').catch((cause: Error) => cause);
+      const command = isFirst ? 'sync -f /' : 'true';
+      const error = (await login.answers()) ? await login.run(command).catch((cause: Error) => cause) : new Error('sshd does not answer');
       if (this.state !== 'starting') return;
       this.problem = error && isRefusal(error) ? `it refuses the login of "ecs ssh" (${reasonOf(error)})` : undefined;
       if (!error || (this.problem && !isFirst)) [this.state, this.wasUp] = ['running', true];

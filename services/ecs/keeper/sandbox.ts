@@ -89,6 +89,11 @@ export class Sandbox {
     return sandbox;
   }
 
+  /** Resolves when it is closed, or its first process was killed. */
+  get ended(): Promise<unknown> {
+    return this.#guard.ended;
+  }
+
   /** Control groups of this name are deleted with the sandbox. */
   get name(): string {
     return basename(this.directory);

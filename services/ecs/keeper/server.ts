@@ -10,6 +10,7 @@ import { keepFollowing } from '../../nuwa/client.ts';
 import type { Followed } from '../../nuwa/contract.ts';
 import { createPangu } from '../../pangu/client.ts';
 import { runRole } from '../../roles/client.ts';
+import { type BridgeEntry, followBridges, thisComputer } from '../bridge/registry.ts';
 import { EcsError, MACHINES_PATH, type Machine, type Named } from '../contract.ts';
 import { KEEPER_SERVICE, keeperName } from '../keeper-contract.ts';
 import { Machines, parseMachine } from '../records.ts';
@@ -53,6 +54,10 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
     };
     const { ended } = await keepFollowing(nuwa, MACHINES_PATH, { signal, log, take });
     keeper.follow({ hosts });
+    const computer = await thisComputer();
+    const takeBridges = (bridges: readonly BridgeEntry[]): void =>
+      keeper.follow({ bridge: bridges.find((each) => each.computer === computer)?.sandbox ?? null });
+    await followBridges(nuwa, { signal, log, take: takeBridges });
     const round = async (): Promise<void> => keeper.follow({ hosts: await clusterHosts(nuwa, config.nuwa) });
     startLoop({ name: 'hosts', intervalMs: HOSTS_EVERY_MS, signal, clock: systemClock, log, round });
 

@@ -22,7 +22,7 @@ const commands = ['link set lo up', ...Object.values(OWN).map((address) => `addr
 execFileSync('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n` });
 for (const port of [80, 81]) await once(createServer((socket) => socket.on('error', () => {}).end()).listen(port, '0.0.0.0'), 'listening');
 
-const facts = { address: '10.99.0.2', hosts: [OWN.cluster], reaches: [], links: [] };
+const facts = { address: '10.99.0.2', hosts: [OWN.cluster], ports: [], reaches: [], links: [] };
 const sandbox = await Sandbox.open();
 const network = await Network.open(sandbox, facts);
 const holder = sandbox.start(['unshare', '--net', 'sh', '-c', 'echo $$; read -r _']);

@@ -7,13 +7,30 @@ import { probeNode } from '../../../../services/ecs/probe-node.ts';
 const { lacks } = await probeNode();
 if (lacks.container) console.warn(`skipped: the firewall of machines, since ${lacks.container}`);
 
+async function trial(file: string): Promise<unknown> {
+  const path = fileURLToPath(new URL(file, import.meta.url));
+  return JSON.parse((await promisify(execFile)('unshare', ['--net', process.execPath, '--import', 'tsx', path])).stdout);
+}
+
 test.skipIf(lacks.container)('a guest reaches public addresses, and others only at the ports of its rules', async () => {
-  const trial = fileURLToPath(new URL('network-trial.ts', import.meta.url));
-  const { stdout } = await promisify(execFile)('unshare', ['--net', process.execPath, '--import', 'tsx', trial]);
-  expect(JSON.parse(stdout)).toEqual({
+  expect(await trial('network-trial.ts')).toEqual({
     withoutRules: ['public'],
     withRules: ['public', 'private', 'machine', 'node'],
     otherPort: ['public'],
     withAll: ['public', 'cluster', 'private', 'linkLocal', 'shared'],
+  });
+});
+
+test.skipIf(lacks.container)('a connection through the bridge survives a move to another computer, and ends with its rule', async () => {
+  expect(await trial('bridge-trial.ts')).toEqual({
+    withRoute: expect.stringContaining('has a route to 10.0.0.0/8'),
+    twice: expect.stringContaining('has a bridge of machines already'),
+    open: true,
+    closed: 'ECONNREFUSED',
+    fromGuest: expect.stringContaining('Connection refused'),
+    moved: true,
+    devicesLeft: ['lo', 'wire'],
+    restarted: true,
+    denied: 'ECONNRESET',
   });
 });

@@ -1,0 +1,76 @@
+/**
+ * The bridge of one computer. It connects the computer, the machines that run on it, and by VXLAN the bridges of the others.
+ *
+ * It lives in a sandbox. The computer only gets the device `feitian`, with an address and a route, and the kernel removes that with the sandbox.
+ */
+import { runProgram } from '../../base/run-program.ts';
+import { EcsError } from '../contract.ts';
+import { BRIDGE_MTU, contains, isLoopback, MACHINE_NETWORK, macOf } from '../core/addresses.ts';
+import { isRoot, Sandbox, TOOLS_PATH } from '../keeper/sandbox.ts';
+
+/** In the sandbox. */
+export const SWITCH = 'switch';
+const DEVICE = 'feitian';
+const VXLAN = 'vxlan id 1099 dstport 4789';
+/** VXLAN sends a frame for an unknown receiver to all peers with this address. */
+const EVERYBODY = '00:00:00:00:00:00';
+
+/** Runs `ip` in this computer's own network. */
+export async function ip(...words: string[]): Promise<string> {
+  return (await runProgram('ip', words.join(' ').split(' '), { timeoutMs: 30_000, env: { PATH: TOOLS_PATH } })).stdout;
+}
+
+export class Bridge {
+  readonly sandbox: Sandbox;
+  #peers: readonly string[] = [];
+
+  private constructor(sandbox: Sandbox) {
+    this.sandbox = sandbox;
+  }
+
+  /** `address`: of this computer among the machines. `host`: where other computers reach it. Errors: ProgramMissing, NotPossible. */
+  static async open(address: string, host: string): Promise<Bridge> {
+    if (!isRoot) throw new EcsError('ProgramMissing', 'the bridge of machines needs root');
+    await assertNoRoute();
+    const sandbox = await Sandbox.open();
+    try {
+      const [there, length] = [`netns ${sandbox.pid}`, MACHINE_NETWORK.split('/')[1]];
+      await ip(`link add name ${DEVICE} address ${macOf(address)} mtu ${BRIDGE_MTU} type veth peer name computer ${there}`);
+      // Its UDP socket stays in the network in which it is made.
+      if (!isLoopback(host)) await ip(`link add name tunnel ${there} mtu ${BRIDGE_MTU} type ${VXLAN} local ${host}`);
+      const ports = ['computer', ...(isLoopback(host) ? [] : ['tunnel'])].map((port) => `link set ${port} master ${SWITCH} up\n`);
+      await sandbox.run(['ip', '-batch', '-'], `link add name ${SWITCH} up type bridge\n${ports.join('')}`);
+      await ip(`address add ${address}/${length} dev ${DEVICE}`);
+      await ip(`link set ${DEVICE} up`);
+      return new Bridge(sandbox);
+    } catch (error) {
+      await sandbox.close();
+      throw error;
+    }
+  }
+
+  /** `hosts`: of the other bridges. One call at a time. */
+  async connect(hosts: readonly string[]): Promise<void> {
+    const change = (verb: string, these: readonly string[], without: readonly string[]): string[] =>
+      these.filter((host) => !without.includes(host)).map((host) => `fdb ${verb} ${EVERYBODY} dev tunnel dst ${host}\n`);
+    const commands = [...change('append', hosts, this.#peers), ...change('delete', this.#peers, hosts)];
+    if (commands.length > 0) await this.sandbox.run(['bridge', '-batch', '-'], commands.join(''));
+    this.#peers = hosts;
+  }
+
+  /** The kernel would remove the device too, but later, and a new bridge may come first. */
+  async close(): Promise<void> {
+    await this.sandbox.run(['ip', 'link', 'delete', 'computer']).catch(() => {}); // the sandbox has ended
+    await this.sandbox.close();
+  }
+}
+
+/** The bridge must not hide a network that the computer uses. */
+async function assertNoRoute(): Promise<void> {
+  const routes: { dst: string; dev?: string }[] = JSON.parse(await ip('-4 -json route show table all'));
+  const route = routes.find(({ dst }) => dst !== 'default' && (contains(dst, MACHINE_NETWORK) || contains(MACHINE_NETWORK, dst)));
+  if (route?.dev === DEVICE)
+    throw new EcsError('NotPossible', 'this computer has a bridge of machines already, perhaps of another cluster');
+  if (route)
+    throw new EcsError('NotPossible', `this computer has a route to ${route.dst}, and machines have the addresses ${MACHINE_NETWORK}`);
+}

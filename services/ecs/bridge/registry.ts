@@ -1,0 +1,40 @@
+/** How bridges find each other, and how a keeper finds that of its computer. */
+import { readFile, readlink } from 'node:fs/promises';
+import type { Logger } from '../../base/log.ts';
+import { followService } from '../../nuwa/client.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
+
+export const BRIDGE_SERVICE = 'ecs-bridge';
+
+export interface BridgeEntry {
+  host: string;
+  /** See `thisComputer`. */
+  computer: string;
+  /** The first process of its sandbox. */
+  sandbox: number;
+}
+
+/** The same for processes that share a kernel, a network and process ids. */
+export async function thisComputer(): Promise<string> {
+  const spaces = ['net', 'pid'].map((space) => readlink(`/proc/self/ns/${space}`));
+  return (await Promise.all([readFile('/proc/sys/kernel/random/boot_id', 'utf8'), ...spaces])).map((each) => each.trim()).join(' ');
+}
+
+/** Calls `take` with all running bridges at each change. */
+export function followBridges(
+  nuwa: NuwaClient,
+  { signal, log, take }: { signal: AbortSignal; log: Logger; take(bridges: readonly BridgeEntry[]): void },
+): Promise<{ ended: Promise<void> }> {
+  const bridges = new Map<string, BridgeEntry>();
+  return followService(nuwa, BRIDGE_SERVICE, {
+    ...{ signal, log },
+    up({ instance: host, attributes }) {
+      bridges.set(host, { host, computer: String(attributes.computer), sandbox: Number(attributes.sandbox) });
+      take([...bridges.values()]);
+    },
+    down(host) {
+      bridges.delete(host);
+      take([...bridges.values()]);
+    },
+  });
+}

@@ -1,0 +1,54 @@
+/** The role `ecs-bridge`. */
+import { lookup } from 'node:dns/promises';
+import { hasCode, messageOf } from '../../base/errors.ts';
+import { createLogger } from '../../base/log.ts';
+import type { StartRole } from '../../base/role.ts';
+import { childrenOf } from '../../dayu/client.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
+import { runRole } from '../../roles/client.ts';
+import { BRIDGES_PATH } from '../contract.ts';
+import { freeBridgeAddress } from '../core/addresses.ts';
+import { Bridge } from './bridge.ts';
+import { BRIDGE_SERVICE, type BridgeEntry, followBridges, thisComputer } from './registry.ts';
+
+export const start: StartRole = async (config) => {
+  const log = createLogger({ role: BRIDGE_SERVICE });
+  const { address: host } = await lookup(new URL(config.listen).hostname, { family: 4 });
+  if (host === '0.0.0.0') throw new Error(`${BRIDGE_SERVICE} needs --listen with the address at which other computers reach this one`);
+  return await runRole(config, { service: BRIDGE_SERVICE, instance: host, log }, async ({ nuwa, closing }) => {
+    const bridge = await Bridge.open(await addressOf(nuwa, host), host);
+    closing(() => bridge.close());
+    const stopping = new AbortController();
+    closing(() => stopping.abort());
+    const { signal } = stopping;
+    let fail: (why: string) => void;
+    const over = new Promise<string>((resolve) => {
+      fail = (why) => signal.aborted || resolve(why);
+    });
+    let connected: Promise<unknown> = Promise.resolve();
+    const take = (bridges: readonly BridgeEntry[]): void => {
+      const others = bridges.map((each) => each.host).filter((each) => each !== host);
+      connected = connected.then(() => bridge.connect(others)).catch((error) => fail(messageOf(error)));
+    };
+    const { ended } = await followBridges(nuwa, { signal, log, take });
+    void ended.then(() => fail('the other bridges cannot be followed'));
+    void bridge.sandbox.ended.then(() => fail('the namespaces of the bridge have ended'));
+    return {
+      implementations: [],
+      registration: { attributes: { computer: await thisComputer(), sandbox: bridge.sandbox.pid } },
+      begin: () => ({ over }),
+    };
+  });
+};
+
+/** A host keeps its address, so that connections survive a restart of its bridge. */
+async function addressOf(nuwa: NuwaClient, host: string): Promise<string> {
+  for (;;) {
+    const taken = await childrenOf(nuwa, BRIDGES_PATH);
+    const hosts = new Map(taken.map(({ path, value }) => [path.slice(BRIDGES_PATH.length + 1), Buffer.from(value).toString()]));
+    for (const [address, each] of hosts) if (each === host) return address;
+    await nuwa.create(`${BRIDGES_PATH}/${freeBridgeAddress(hosts)}`, Buffer.from(host), { parents: true }).catch((error) => {
+      if (!hasCode(error, 'NodeExists')) throw error;
+    });
+  }
+}

@@ -1,0 +1,10 @@
+import type { Role } from '../roles/contract.ts';
+
+export const ecsBridgeRole = {
+  name: 'ecs-bridge',
+  about: 'lets programs on a computer reach machines at their addresses; needs root',
+  needs: { nuwa: true },
+  stops: 'work',
+  isOptional: true,
+  load: async () => (await import('./bridge/server.ts')).start,
+} as const satisfies Role;
