@@ -61,12 +61,13 @@ export function placesOf(shape: ClusterShape): Place[] {
       const place = { name: role, roles: [role] };
       return roleOf(role).needs.node ? shape.nodes.map((node) => ({ ...place, node })) : [place];
     });
-  // Zhongkui has the key of the certificate authority, so it gets its own process.
-  const masters = roles.filter((role) => !roleOf(role).needs.node && role !== 'zhongkui');
+  // Zhongkui has the key of the certificate authority, and a bridge may be unable to start again. So these get their own processes.
+  const apart: RoleName[] = roles.filter((role) => role === 'zhongkui' || role === 'ecs-bridge');
+  const masters = roles.filter((role) => !roleOf(role).needs.node && !apart.includes(role));
   const ofNode = roles.filter((role) => roleOf(role).needs.node);
   return [
     { name: 'masters', roles: masters },
-    ...(roles.includes('zhongkui') ? [{ name: 'zhongkui', roles: ['zhongkui'] as const }] : []),
+    ...apart.map((role) => ({ name: role, roles: [role] })),
     ...shape.nodes.map((node) => ({ name: 'node', roles: ofNode, node })),
   ];
 }

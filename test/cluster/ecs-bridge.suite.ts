@@ -12,7 +12,7 @@ import { until } from '../services/rds/machines.ts';
 
 /** A bridge changes the routes of its computer. So this cluster runs in a network namespace without any way out, and only takes the image of the other one. */
 export const ecsBridgeSuite = (cluster: () => TestCluster) =>
-  test('with a bridge, a job reaches a machine at its address, also after the bridge was killed', async () => {
+  test('with a bridge, a job reaches a machine at its address, also after the bridge was killed or its device removed', async () => {
     const place = dirname(cluster().dir);
     const [dir, image, job] = ['bridged', 'debian.raw', 'job.json'].map((name) => join(place, name)) as [string, string, string];
     await commandsOf(cluster).feitian('fs', 'get', '/.ecs/images/debian', image);
@@ -28,12 +28,12 @@ export const ecsBridgeSuite = (cluster: () => TestCluster) =>
       await deleteClusterData(dir);
     }, 120_000);
 
-    await feitian('up', '--ecs-bridge', '--nodes', '1', '--nuwa-servers', '1', '--cpu-per-node', '4', '--no-monitoring');
+    await feitian('up', '--ecs-bridge', '--together', '--nodes', '1', '--nuwa-servers', '1', '--cpu-per-node', '4', '--no-monitoring');
     await feitian('ecs', 'image', 'add', 'debian', image);
     await feitian('ecs', 'create', 'dev', '--container');
     const GREET = 'head -1 </dev/tcp/10.99.0.2/22';
     const greeting = (): Promise<string> => inside('timeout', '20', 'bash', '-c', GREET);
-    await expect(greeting()).rejects.toThrow('No route to host');
+    await expect(greeting()).rejects.toThrow('Connection refused');
 
     expect(await feitian('ecs', 'allow', 'nodes', 'dev:22')).toBe('nodes may reach dev:22, at 10.99.0.2:22\n');
     const tasks = { greet: { instances: 1, run: { command: ['bash', '-c', GREET] } } };
@@ -47,10 +47,11 @@ export const ecsBridgeSuite = (cluster: () => TestCluster) =>
     const before = device();
     process.kill(processes.find(({ role }: { role: string }) => role === 'ecs-bridge').pid, 'SIGKILL');
     await until('another bridge', async () => device() !== before && (await greeting()));
+    await inside('ip', 'link', 'delete', 'feitian');
+    await until('a new device', greeting);
 
     await feitian('ecs', 'deny', 'nodes', 'dev:22');
-    await inside('ip', 'neighbour', 'flush', 'dev', 'feitian');
-    await expect(greeting()).rejects.toThrow('No route to host');
+    await expect(greeting()).rejects.toThrow('Connection refused');
     await feitian('down');
     expect(device()).not.toContain('feitian');
   });

@@ -138,6 +138,7 @@ function unitFor(command: Command, flags: Flags): Unit {
 }
 
 async function up(flags: Flags): Promise<void> {
+  if (flags.ecsBridge) await (await import('../../../services/ecs/bridge/bridge.ts')).assertCanBridge();
   const startedMs = performance.now();
   const interrupted = new AbortController();
   let isTakingOver = false;

@@ -3,6 +3,7 @@
  *
  * It lives in a sandbox. The computer only gets the device `feitian`, with an address and a route, and the kernel removes that with the sandbox.
  */
+import { readFile } from 'node:fs/promises';
 import { runProgram } from '../../base/run-program.ts';
 import { EcsError } from '../contract.ts';
 import { BRIDGE_MTU, contains, isLoopback, MACHINE_NETWORK, macOf } from '../core/addresses.ts';
@@ -28,10 +29,10 @@ export class Bridge {
     this.sandbox = sandbox;
   }
 
-  /** `address`: of this computer among the machines. `host`: where other computers reach it. Errors: ProgramMissing, NotPossible. */
+  /** `address`: of this computer among the machines. `host`: where other computers reach it. Errors: NotPossible. */
   static async open(address: string, host: string): Promise<Bridge> {
-    if (!isRoot) throw new EcsError('ProgramMissing', 'the bridge of machines needs root');
-    await assertNoRoute();
+    await assertCanBridge();
+    if (await hasRoute()) throw new EcsError('NotPossible', 'this computer has a bridge of machines already, perhaps of another cluster');
     const sandbox = await Sandbox.open();
     try {
       const [there, length] = [`netns ${sandbox.pid}`, MACHINE_NETWORK.split('/')[1]];
@@ -65,12 +66,20 @@ export class Bridge {
   }
 }
 
-/** The bridge must not hide a network that the computer uses. */
-async function assertNoRoute(): Promise<void> {
+/** Whether this computer has the route of a bridge. */
+export async function hasRoute(): Promise<boolean> {
+  return (await readFile('/proc/net/route', 'utf8')).includes(`\n${DEVICE}\t`);
+}
+
+/** The bridge must not hide a network that the computer uses. Errors: NotPossible. */
+export async function assertCanBridge(): Promise<void> {
+  if (!isRoot || process.platform !== 'linux') throw new EcsError('NotPossible', 'the bridge of machines needs root, on Linux');
   const routes: { dst: string; dev?: string }[] = JSON.parse(await ip('-4 -json route show table all'));
-  const route = routes.find(({ dst }) => dst !== 'default' && (contains(dst, MACHINE_NETWORK) || contains(MACHINE_NETWORK, dst)));
-  if (route?.dev === DEVICE)
-    throw new EcsError('NotPossible', 'this computer has a bridge of machines already, perhaps of another cluster');
+  const overlaps = (dst: string): boolean => dst !== 'default' && (contains(dst, MACHINE_NETWORK) || contains(MACHINE_NETWORK, dst));
+  const route = routes.find(({ dst, dev }) => dev !== DEVICE && overlaps(dst));
   if (route)
-    throw new EcsError('NotPossible', `this computer has a route to ${route.dst}, and machines have the addresses ${MACHINE_NETWORK}`);
+    throw new EcsError(
+      'NotPossible',
+      `this computer has a route to ${route.dst}, which a bridge to ${MACHINE_NETWORK} would hide; do without the bridge, and reach machines through the router`,
+    );
 }

@@ -56,7 +56,7 @@ table inet machine {
   chain from_nodes {
     ip saddr != ${BRIDGE_NETWORK} drop
     ip daddr != ${address} drop
-    icmp type echo-request accept
+    ${bridged.length > 0 ? 'icmp type echo-request accept' : ''}
     ${lines(bridged.map((port) => `tcp dport ${port} accept`))}
     goto refuse
   }
@@ -69,6 +69,10 @@ table inet machine {
   chain refuse {
     meta l4proto tcp reject with tcp reset
     reject
+  }
+  chain input {
+    type filter hook input priority 0;
+    iifname "nodes" drop
   }
   chain output {
     type filter hook output priority 0;

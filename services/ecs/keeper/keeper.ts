@@ -64,7 +64,7 @@ export class Keeper {
       ...(run?.wasUp ? { failures: 0, problem: undefined } : {}),
       ...(run?.problem ? { problem: run.problem } : {}),
       ...{ state: run?.state ?? 'stopped', boot: run?.boot, diskWait: run?.disk.wait, sentBytes: this.#departure?.sentBytes },
-      unbridged: run?.unbridged,
+      unbridged: bridgedPorts(this.machine).length > 0 ? run?.unbridged : undefined,
     };
   }
 
@@ -164,7 +164,7 @@ export class Keeper {
   #begin(owner: string, arriving?: Boot): Run {
     const firewall = () => ({ ...this.machine, hosts: this.#hosts, links: this.connections.links });
     const bridge = (): number | undefined => {
-      if (this.machine.owner !== owner || bridgedPorts(this.machine).length === 0) return undefined;
+      if (this.machine.owner !== owner) return undefined;
       if (this.#bridge === null) throw new EcsError('NotPossible', `no bridge runs on the computer of ${this.#services.node}`);
       return this.#bridge;
     };

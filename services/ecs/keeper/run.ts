@@ -26,7 +26,7 @@ export interface RunServices extends Pick<DiskOptions, 'connect' | 'onRequest'> 
   nuwa: NuwaClient;
   console: GuestConsole;
   firewall(): FirewallFacts;
-  /** The sandbox of the bridge that the guest should be connected to now. Errors: NotPossible, if it needs one and there is none. */
+  /** The sandbox of the bridge that the guest should be connected to now, also without a rule, so that its firewall can refuse. Errors: NotPossible. */
   bridge(): number | undefined;
   log: Logger;
 }
@@ -51,7 +51,7 @@ const LOGIN_PAUSE = { share: 0.03, minMs: 50, maxMs: 10_000 };
 export class Run {
   state: Exclude<KeeperStatus['state'], 'stopped'>;
   problem: string | undefined;
-  /** Why the nodes do not reach it, although a rule lets them. */
+  /** Why it is on no bridge. */
   unbridged: string | undefined;
   /** Whether sshd has ever answered. */
   wasUp = false;
