@@ -171,6 +171,7 @@ async function build(directory, programs) {
     const start = JSON.stringify(fileURLToPath(new URL('start.cjs', import.meta.url)));
     for (const name of Object.keys(programs)) {
       writeFileSync(join(aside, `${name}.js`), `require(${start})(__dirname, '${name}');\n`);
+      nameOnlyClasses(join(aside, `${name}.code.js`));
       tabulate(join(aside, `${name}.code.js`));
     }
     renameSync(aside, directory);
@@ -179,6 +180,16 @@ async function build(directory, programs) {
     // Another process has finished the same build first.
     if (!['EEXIST', 'ENOTEMPTY'].includes(error.code)) throw error;
   }
+}
+
+/**
+ * With `keepNames`, each closure is given its name whenever it is created, which makes it a slow kind of object. Only classes and constructors that esbuild has renamed
+ * need that, for example errors.
+ */
+function nameOnlyClasses(file) {
+  const helper = 'var __name = (target, value) => ';
+  const code = readFileSync(file, 'latin1');
+  writeFileSync(file, code.replace(helper, `${helper}!target.prototype || target.name === value ? target : `), 'latin1');
 }
 
 /** Files that only Node can load are not bundled: binaries of packages, and import-module.cjs, which explains why. */

@@ -178,6 +178,7 @@ class JobRun {
   /** See short-steps.ts. */
   #shortSteps = false;
   #timersWait = false;
+  #reportsLess = false;
   #turns: Turns | undefined;
   /** The TaskMasters are part of this workflow. */
   #hasTasksInJob = false;
@@ -203,7 +204,9 @@ class JobRun {
       { key: SEARCH_ATTRIBUTE_KEYS.priority, value: priority },
       { key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'planning' },
     ]);
-    this.#turns = patched('steps-take-turns') ? new Turns() : undefined;
+    // Each patch adds two events, so the newest stands for those before it.
+    this.#reportsLess = patched('fewer-reports');
+    this.#turns = this.#reportsLess || patched('steps-take-turns') ? new Turns() : undefined;
     this.#timersWait = this.#turns !== undefined || patched('tasks-in-job');
     this.#shortSteps = this.#timersWait || patched('short-steps');
     let failure: unknown;
@@ -248,12 +251,13 @@ class JobRun {
     this.#repairs = planned.finished?.repairs ?? 0;
     this.#enter('running');
     await this.#runTasks();
-    this.#enter('publishing');
+    // A small job publishes within milliseconds. Lists of jobs need not show that, which would cost Temporal one more write.
+    this.#enter('publishing', { isListed: !(this.#reportsLess && this.#hasTasksInJob) });
     const publications = this.state.publications();
     if (publications.length > 0) {
       const summary = `publish ${publications.map(({ directory }) => directory).join(', ')}`;
       // Never a short step: if the job is cancelled meanwhile, Temporal may drop the result of a short step, and a published job would end as cancelled.
-      const isShort = this.#shortSteps && !patched('publishing-is-recorded');
+      const isShort = this.#shortSteps && !this.#reportsLess && !patched('publishing-is-recorded');
       // Publishing can't be cancelled, because the output may already be visible.
       await CancellationScope.nonCancellable(() =>
         runStep(isShort, STEP, (steps) => steps.publishJob.executeWithOptions({ summary }, [{ runId, publications }])),
@@ -575,9 +579,9 @@ class JobRun {
     });
   }
 
-  #enter(phase: JobPhase): void {
+  #enter(phase: JobPhase, { isListed = true } = {}): void {
     this.state.phase = phase;
-    upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
+    if (isListed) upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
     this.show();
   }
 

@@ -29,6 +29,7 @@ import {
 } from './messages.ts';
 import type { InputCounts, RunnerServices } from './parts.ts';
 import { takePrinted } from './printed.ts';
+import { Starter } from './starter.ts';
 
 const PROGRESS_MS = 500;
 
@@ -46,6 +47,7 @@ let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;
 let certified = false;
 const history = new RunnerHistory();
+const starter = new Starter(killOwnGroup);
 
 /** Output that a module prints, and Node's own warnings, go to the attempt's log. */
 const toLog = ((bytes: Uint8Array | string, encoding?: BufferEncoding | (() => void), done?: () => void): boolean => {
@@ -156,6 +158,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
   return {
     node,
     history,
+    starter,
     workDirectory: process.cwd(),
     scratchDirectory: join(directory, 'scratch'),
     tmpDirectory: join(directory, 'tmp'),

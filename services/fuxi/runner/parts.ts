@@ -8,10 +8,13 @@ import type { LoadedProgram } from './load-module.ts';
 import type { RunnerFence } from './messages.ts';
 import type { AttemptOutput } from './output.ts';
 import type { ProgramPlaces } from './program-files.ts';
+import type { Starter } from './starter.ts';
 
 /** Services that the runner reuses for all its attempts. */
 export interface RunnerServices {
   history: RunnerHistory;
+  /** @default Node starts commands */
+  starter?: Starter;
   /** The program of the task, once it is loaded. */
   module?: LoadedProgram;
   node: string;

@@ -29,7 +29,7 @@ export function prepareCommand(command: string[], order: AttemptOrder, services:
           if (output.full) return output.drain();
         };
         const env = { ...programEnvironment(order, services), ...more };
-        const { fence, tmpDirectory, workDirectory } = services;
+        const { fence, starter, tmpDirectory, workDirectory } = services;
         await runCommand({
           command: found,
           directory: workDirectory,
@@ -37,6 +37,7 @@ export function prepareCommand(command: string[], order: AttemptOrder, services:
           input,
           onOutput,
           log,
+          starter,
           ...(fence ? { fence: { ...fence, tmpDirectory, image: order.image, network: order.network } } : {}),
         });
         records.finish();

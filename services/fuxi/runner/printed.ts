@@ -7,15 +7,15 @@ import { readSync } from 'node:fs';
 
 /** File descriptor of the end for reading. It never waits. */
 export const PRINTED_FD = 5;
-const PIECE_BYTES = 64 * 1024;
+/** A new one for each look made garbage collection a fifth of a short attempt. */
+const piece = Buffer.allocUnsafeSlow(64 * 1024);
 
-/** Returns what was printed since the last call. */
+/** Returns what was printed since the last call. Each piece is valid until the next. */
 export function* takePrinted(): Generator<Uint8Array> {
   for (;;) {
-    const piece = Buffer.allocUnsafe(PIECE_BYTES);
     let length: number;
     try {
-      length = readSync(PRINTED_FD, piece, 0, PIECE_BYTES, null);
+      length = readSync(PRINTED_FD, piece, 0, piece.length, null);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return;
       throw error;

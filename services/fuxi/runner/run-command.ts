@@ -5,15 +5,16 @@
  * A command may end without reading all its input. Success means that it exits with code 0 and closes its output. Background processes that it leaves are
  * then killed.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import type { Writable } from 'node:stream';
+import type { Readable, Writable } from 'node:stream';
 import { FuxiError } from '../contract.ts';
 import type { AttemptLog } from './attempt-log.ts';
+import { type Exit, spawnCommand } from './command-process.ts';
 import { endLeftovers } from './end-leftovers.ts';
 import { whyNothingFound, whyNotStarted } from './explain-start.ts';
 import { withStandardError } from './failures.ts';
 import { type FencedPlace, fenced } from './fence.ts';
 import type { RunnerFence } from './messages.ts';
+import type { Starter } from './starter.ts';
 
 /** If the command has exited but its output is still open, the attempt fails after this long without a byte. */
 const OUTPUT_OPEN_MS = 10_000;
@@ -32,32 +33,30 @@ export interface CommandOptions {
   onOutput: (bytes: Buffer) => Promise<void> | void;
   log: AttemptLog;
   fence?: RunnerFence & Omit<FencedPlace, 'workDirectory'>;
+  /** Not used inside a fence. */
+  starter?: Starter | undefined;
 }
 
-export async function runCommand({ command, directory, env, input, onOutput, log, fence }: CommandOptions): Promise<void> {
+export async function runCommand({ command, directory, env, input, onOutput, log, fence, starter }: CommandOptions): Promise<void> {
   const start = fence ? fenced(command, fence, { ...fence, workDirectory: directory }) : { command, options: {}, env: {} };
   const [file] = command;
   const startedAtMs = performance.now();
-  const child = spawn(start.command[0]!, start.command.slice(1), {
-    ...start.options,
-    cwd: directory,
-    env: { ...env, ...start.env },
-    stdio: [input ? 'pipe' : 'ignore', 'pipe', 'pipe'],
-  });
-  const exited = exitOf(child, directory);
-  child.stderr!.on('data', (bytes: Buffer) => log.write(bytes));
-  const silenced = new Promise((resolve) => child.stderr!.once('close', resolve));
+  const wanted = { command: start.command, directory, env: { ...env, ...start.env }, hasInput: input !== undefined };
+  const child = starter && !fence ? await starter.start(wanted) : spawnCommand(wanted, start.options);
+  const exited = child.exited.catch(async (error) => Promise.reject(await whyNotStarted(start.command[0]!, directory, error)));
+  child.stderr.on('data', (bytes: Buffer) => log.write(bytes));
+  const silenced = new Promise((resolve) => child.stderr.once('close', resolve));
 
   const broken = (error: unknown): never => {
-    child.kill('SIGKILL');
+    child.kill();
     throw error;
   };
   const fed = input && child.stdin ? feed(child.stdin, input).catch(broken) : undefined;
-  const drained = drain(child, exited, onOutput).catch(broken);
+  const drained = drain(child.stdout, exited, onOutput).catch(broken);
   const [exit, ...sides] = await Promise.allSettled([exited, fed, drained]);
   if (exit.status === 'rejected') throw exit.reason;
   endLeftovers(child.pid!, performance.now() - startedAtMs);
-  const timer = setTimeout(() => child.stderr!.destroy(), LAST_WORDS_MS);
+  const timer = setTimeout(() => child.stderr.destroy(), LAST_WORDS_MS);
   await silenced;
   clearTimeout(timer);
 
@@ -79,24 +78,11 @@ export async function runCommand({ command, directory, env, input, onOutput, log
   throw withStandardError('ProgramFailed', how, log.tail, signal ? { signal } : { exitCode });
 }
 
-interface Exit {
-  exitCode: number | null;
-  signal: NodeJS.Signals | null;
-}
-
-function exitOf(child: ChildProcess, directory: string): Promise<Exit> {
-  return new Promise((resolve, reject) => {
-    child.on('error', (error: NodeJS.ErrnoException) => void whyNotStarted(child.spawnargs[0]!, directory, error).then(reject));
-    child.on('exit', (exitCode, signal) => resolve({ exitCode, signal }));
-  });
-}
-
 /**
  * Reads the command's output to its end. A background process may hold it open after the command has exited, and it is then unknown whether more output will
  * follow.
  */
-async function drain(child: ChildProcess, exited: Promise<Exit>, onOutput: CommandOptions['onOutput']): Promise<void> {
-  const stdout = child.stdout!;
+async function drain(stdout: Readable, exited: Promise<Exit>, onOutput: CommandOptions['onOutput']): Promise<void> {
   let exit: Exit | undefined;
   let timer: NodeJS.Timeout | undefined;
   let busy = false;

@@ -1,0 +1,41 @@
+/** The process of a command, and the ordinary way to start it. */
+import { type SpawnOptions, spawn } from 'node:child_process';
+import type { Readable, Writable } from 'node:stream';
+
+export interface CommandStart {
+  command: readonly string[];
+  directory: string;
+  env: Record<string, string>;
+  /** Otherwise its standard input is empty. */
+  hasInput: boolean;
+}
+
+export interface Exit {
+  exitCode: number | null;
+  signal: string | null;
+}
+
+export interface CommandProcess {
+  readonly pid: number | undefined;
+  /** Is closed when the command has exited. */
+  readonly stdin: Writable | null;
+  readonly stdout: Readable;
+  readonly stderr: Readable;
+  /** Rejects with the system's error if the program could not be started. */
+  readonly exited: Promise<Exit>;
+  kill(): void;
+}
+
+export function spawnCommand(start: CommandStart, user: Pick<SpawnOptions, 'uid' | 'gid'> = {}): CommandProcess {
+  const { command, directory, env, hasInput } = start;
+  const child = spawn(command[0]!, command.slice(1), {
+    ...user,
+    cwd: directory,
+    env,
+    stdio: [hasInput ? 'pipe' : 'ignore', 'pipe', 'pipe'],
+  });
+  const exited = new Promise<Exit>((resolve, reject) => {
+    child.on('error', reject).on('exit', (exitCode, signal) => resolve({ exitCode, signal }));
+  });
+  return { pid: child.pid, stdin: child.stdin, stdout: child.stdout!, stderr: child.stderr!, exited, kill: () => child.kill('SIGKILL') };
+}

@@ -1,0 +1,121 @@
+/**
+ * Starts the commands of a runner, one at a time. Node starts a process by copying its own page tables, which takes several times as long as a short command. So a
+ * small Perl process does it. Unlike a shell, Perl adds no variables, and tells an exit code from a signal and from a program that is missing.
+ *
+ * Each command gets new pipes. The starter makes them, and the runner opens its ends in /proc. Without Perl or /proc, Node starts the commands.
+ */
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import { closeSync, constants, openSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { constants as system } from 'node:os';
+import { createInterface } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
+import { getSystemErrorName } from 'node:util';
+import { sendSignal } from '../../base/process.ts';
+import { type CommandProcess, type CommandStart, type Exit, spawnCommand } from './command-process.ts';
+import { ownPids } from './guard.ts';
+
+/**
+ * For each command it prints three lines: the descriptors of the pipes, the pid, and the wait status with the errno of a failed start. Before the second it reads
+ * the length of the request, and its words with NUL between them. 1031 is F_SETPIPE_SZ.
+ */
+const PROGRAM = String.raw`$| = 1;
+for (my $ended = "";;) {
+  pipe(my $in, my $feed) and pipe(my $drain, my $out) and pipe(my $listen, my $err) and pipe(my $why, my $tell) or exit 1;
+  print $ended . join(" ", map { fileno $_ } $feed, $drain, $listen) . "\n";
+  defined(my $length = <STDIN>) or exit;
+  read(STDIN, my $request, $length) == $length or exit;
+  my ($hasInput, $directory, $count, @words) = split /\0/, $request, -1;
+  fcntl $_, 1031, 262144 for $hasInput ? ($in, $out) : $out;
+  my $pid = fork;
+  my $errno = defined $pid ? 0 : 0 + $!;
+  if (defined $pid and not $pid) {
+    my @command = splice @words, 0, $count;
+    %ENV = @words;
+    ($hasInput ? open STDIN, "<&", $in : open STDIN, "<", "/dev/null") and open STDOUT, ">&", $out and open STDERR, ">&", $err
+      and chdir $directory and exec { $command[0] } @command;
+    syswrite $tell, 0 + $!;
+    exit 127;
+  }
+  close $_ for $in, $feed, $drain, $out, $listen, $err, $tell;
+  print 0 + $pid . "\n";
+  waitpid $pid, 0 if $pid;
+  $errno ||= 0 + <$why>;
+  $ended = "$? $errno\n";
+}`;
+
+export class Starter {
+  readonly #onLost: () => void;
+  #perl: ChildProcessByStdio<Writable, Readable, null> | undefined;
+  #lines: AsyncIterator<string> | undefined;
+  #works = process.platform === 'linux';
+  #hasStarted = false;
+
+  /** `onLost`: the starter was killed, so nobody learns how its command ends. */
+  constructor(onLost: () => void) {
+    this.#onLost = onLost;
+  }
+
+  /** The command before must have exited. */
+  async start(start: CommandStart): Promise<CommandProcess> {
+    const { command, directory, env, hasInput } = start;
+    const words = [Number(hasInput), directory, command.length, ...command, ...Object.entries(env).flat()].map(String);
+    // Node refuses NUL with a message.
+    const pipes = this.#works && !words.some((word) => word.includes('\0')) && (await this.#openPipes(hasInput));
+    if (!pipes) return spawnCommand(start);
+    this.#hasStarted = true;
+    const request = words.join('\0');
+    this.#perl!.stdin.write(`${Buffer.byteLength(request)}\n${request}`);
+    const pid = (await this.#numbers())[0] || undefined;
+    const [stdout, stderr, stdin = null] = pipes.map((fd, i) => new Socket({ fd, readable: i < 2, writable: i === 2 }));
+    let isOver = false;
+    const exited = this.#numbers().then(([status, errno]) => {
+      isOver = true;
+      stdin?.destroy();
+      return exitOf(status!, errno!, command[0]!);
+    });
+    return { pid, stdin, stdout: stdout!, stderr: stderr!, exited, kill: () => isOver || !pid || sendSignal(pid, 'SIGKILL') };
+  }
+
+  /** @returns the runner's ends of standard output, error and input; undefined if there can be no starter */
+  async #openPipes(hasInput: boolean): Promise<number[] | undefined> {
+    const opened: number[] = [];
+    try {
+      const { pid } = (this.#perl ??= this.#spawn());
+      const [feed, drain, listen] = await this.#numbers();
+      for (const fd of hasInput ? [drain, listen, feed] : [drain, listen])
+        opened.push(openSync(`/proc/${pid}/fd/${fd}`, (fd === feed ? constants.O_WRONLY : constants.O_RDONLY) | constants.O_NONBLOCK));
+      return opened;
+    } catch {
+      for (const fd of opened) closeSync(fd);
+      this.#works = false;
+      this.#perl?.stdin.destroy();
+      return undefined;
+    }
+  }
+
+  #spawn(): ChildProcessByStdio<Writable, Readable, null> {
+    const perl = spawn('perl', ['-e', PROGRAM], { cwd: '/', env: { PATH: process.env.PATH }, stdio: ['pipe', 'pipe', 'ignore'] });
+    perl.stdin.on('error', () => {});
+    perl.on('error', () => {}).once('exit', () => this.#works && this.#hasStarted && this.#onLost());
+    if (perl.pid !== undefined) ownPids.add(perl.pid);
+    this.#lines = createInterface({ input: perl.stdout })[Symbol.asyncIterator]();
+    return perl;
+  }
+
+  async #numbers(): Promise<number[]> {
+    const { done, value } = await this.#lines!.next();
+    if (done) throw new Error('the process that starts commands has ended');
+    return value.split(' ').map(Number);
+  }
+}
+
+function exitOf(status: number, errno: number, program: string): Exit {
+  if (errno !== 0) {
+    const code = getSystemErrorName(-errno);
+    throw Object.assign(new Error(`spawn ${program} ${code}`), { code });
+  }
+  const signal = status & 0x7f;
+  if (signal === 0) return { exitCode: status >> 8, signal: null };
+  return { exitCode: null, signal: Object.entries(system.signals).find(([, number]) => number === signal)?.[0] ?? `signal ${signal}` };
+}
