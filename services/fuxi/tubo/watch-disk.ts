@@ -14,9 +14,10 @@ const FREE_MIB_MIN = 128;
 /** `directory`: of all containers. */
 export function watchDisk(directory: string, containers: () => Iterable<Limited>, log: Logger): Loop {
   const round = async (): Promise<void> => {
+    const running = [...containers()].filter(({ pid }) => pid !== undefined);
+    if (running.length === 0) return;
     const { bavail, bsize } = await statfs(directory);
     if ((bavail * bsize) / 2 ** 20 >= FREE_MIB_MIN) return;
-    const running = [...containers()].filter(({ pid }) => pid !== undefined);
     const used = await Promise.all(running.map((container) => mibIn(container.directory)));
     const most = Math.max(0, ...used);
     // Without such a container, something else has filled the disk.

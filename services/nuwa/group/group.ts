@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 import { NuwaError, type NuwaEvent } from '../contract.ts';
-import { MEMBER_TIMING, type Member, TICK_MS } from '../core/member/member.ts';
+import { MEMBER_TIMING, type Member } from '../core/member/member.ts';
 import type { MemberEffects, MemberEvent, Now, PeerMessage } from '../core/member/types.ts';
 import type { GroupConfig, MemberChange, ServerId } from '../core/raft/types.ts';
 import type { Command } from '../core/tree/command.ts';
@@ -17,11 +17,14 @@ import type { GroupOptions } from './options.ts';
 import { type Down, partOf, Refused } from './part.ts';
 import type { NuwaGroup } from './port.ts';
 import { Snapshots } from './snapshots.ts';
+import { Ticker } from './ticker.ts';
 import { Voting } from './voting.ts';
 import { type Answered, type Lives, type Ready, Waiting } from './waiting.ts';
 
 /** Two election timeouts: by then, a group that is able to elect a leader has done so. */
 const CUT_OFF_TICKS = 2 * MEMBER_TIMING.electionTicks;
+/** The client of a shorter session cannot wait for a server that rests. */
+const RESTFUL_TTL_MS = 4_000;
 
 /**
  * Connects a member (core/member) to real sockets and files. It works in turns. Everything that arrives in one turn of the event loop, from
@@ -43,9 +46,9 @@ export class Group implements NuwaGroup {
   readonly #onMissed = new Listeners<void>();
   readonly #onLeader = new Listeners<void>();
   readonly #onTick = new Listeners<void>();
+  readonly #ticker = new Ticker(() => this.#queueTurn());
   readonly #leaving = new AbortController();
   #links: Links | undefined;
-  #ticking: NodeJS.Timeout | undefined;
   /** Why this server no longer takes part, as a code and as text for people. */
   #down: Down | undefined = 'starting';
   #whyDown: string | undefined;
@@ -160,7 +163,7 @@ export class Group implements NuwaGroup {
     this.#links = new Links({ cluster, id: this.id, ownAddress, clock, identity, log, onLost });
     this.#showConfig();
     if (this.#down) return;
-    this.#ticking = setInterval(() => this.#happen({ kind: 'tick' }), TICK_MS);
+    this.#ticker.start();
   }
 
   /** Runs for leader. */
@@ -180,7 +183,7 @@ export class Group implements NuwaGroup {
   async #stop(): Promise<void> {
     this.#down = 'stopped';
     this.#leaving.abort();
-    clearInterval(this.#ticking);
+    this.#ticker.stop();
     this.#loseAll();
     await this.#links?.close();
     if (this.#happened.some(({ kind }) => kind === 'snapshotLoaded')) this.#disk.release();
@@ -208,11 +211,18 @@ export class Group implements NuwaGroup {
 
   keepAlive(session: string, answered: Lives): void {
     if (this.#down) return this.#unanswered(() => answered(undefined));
+    this.#wakeIfShort(session);
     this.#happen({ kind: 'keepAlive', id: this.#waiting.keepAlive(answered), session });
   }
 
   touch(session: string): void {
     this.#touched.add(session);
+    this.#wakeIfShort(session);
+  }
+
+  #wakeIfShort(session: string): void {
+    if ((this.state.sessions.get(session)?.ttlMs ?? 0) >= RESTFUL_TTL_MS) return;
+    if (this.#ticker.wake()) this.#queueTurn();
   }
 
   onEvents(listener: (events: readonly NuwaEvent[]) => void): () => void {
@@ -277,6 +287,7 @@ export class Group implements NuwaGroup {
     const did: MemberEffects[] = [];
     const happened = this.#happened;
     this.#happened = [];
+    for (let ticks = this.#ticksBefore(happened); ticks > 0; ticks--) this.#step({ kind: 'tick' }, did);
     for (const event of happened) this.#step(event, did);
     if (this.#down) return;
     if (this.#commands.length > 0) {
@@ -296,6 +307,15 @@ export class Group implements NuwaGroup {
     this.#links!.flush();
     this.#tell(did);
     this.snapshots.maybeMake();
+  }
+
+  /** A group is quiet while it has a leader, and only reads and keeps sessions alive. */
+  #ticksBefore(happened: readonly MemberEvent[]): number {
+    const { leader } = this.#member;
+    if (leader === undefined || this.#commands.length > 0 || happened.some(({ kind }) => kind !== 'receive' && kind !== 'keepAlive'))
+      this.#ticker.wake();
+    const isFollowing = happened.some((event) => event.kind === 'receive' && event.from === leader);
+    return this.#ticker.take({ isLeader: leader === this.id, isFollowing });
   }
 
   #step(event: MemberEvent, did: MemberEffects[]): void {
@@ -384,7 +404,7 @@ export class Group implements NuwaGroup {
     this.#down = down;
     this.#whyDown = why;
     this.#leaving.abort(down === 'refused' ? new Refused(why) : undefined);
-    clearInterval(this.#ticking);
+    this.#ticker.stop();
     void this.#links?.close();
     this.#loseAll();
     this.#onLeader.tell();

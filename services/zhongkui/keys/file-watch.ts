@@ -1,8 +1,11 @@
 import { type FSWatcher, watch } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 
 /** Interval for checking the file, because change events can be lost, and some file systems do not send any. */
 const LOOK_MS = 5_000;
+/** A file that seems unchanged is read only at every so many checks, in case that the last reading has failed. */
+const READ_EVERY = 12;
 /** Wait time after a change event, because one change usually causes several events. */
 const SETTLE_MS = 20;
 
@@ -18,7 +21,15 @@ export function watchFile(path: string, look: () => void): () => void {
       look();
     }, SETTLE_MS).unref();
   };
-  const timer = setInterval(look, LOOK_MS).unref();
+  let last = { version: '', checks: 0 };
+  const check = async (): Promise<void> => {
+    const found = await stat(path).catch(() => undefined);
+    const version = found ? `${found.ino} ${found.size} ${found.mtimeMs} ${found.ctimeMs}` : 'none';
+    if (version === last.version && ++last.checks < READ_EVERY) return;
+    last = { version, checks: 0 };
+    look();
+  };
+  const timer = setInterval(check, LOOK_MS).unref();
   const name = basename(path);
   let watcher: FSWatcher | undefined;
   try {

@@ -20,6 +20,7 @@ import {
   MEMBER_TIMING,
   type MemberOptions,
   REAP_TICKS,
+  RESTED_TICKS_MAX,
   SENT_TIMEOUTS,
   SESSION_TICKS,
   TICK_MS,
@@ -145,7 +146,7 @@ export class Member {
     }
     if (this.#tick % SESSION_TICKS === 0) {
       this.#tellTouched();
-      if (this.#duties) this.#propose(this.#duties.dueSessions(this.state, this.#now, SESSION_TICKS * TICK_MS));
+      if (this.#duties) this.#propose(this.#duties.dueSessions(this.state, this.#now, RESTED_TICKS_MAX * TICK_MS));
     }
     if (this.#duties && this.#tick % REAP_TICKS === 0) this.#propose(this.#duties.dueNodes(this.state, this.#now));
     this.#giveUp();

@@ -24,6 +24,9 @@ export interface MemberOptions {
 }
 
 export const TICK_MS = 25;
+/** In a quiet group, the leader gets this many ticks at once, and a follower at most the second number (group/ticker.ts). */
+export const REST_TICKS = 8;
+export const RESTED_TICKS_MAX = 10;
 /**
  * An election starts after 1 to 1.5 s without a heartbeat, which is several times the delay that a busy machine causes. A broken connection is
  * noticed at once.
@@ -38,7 +41,7 @@ export const MEMBER_LIMITS: RaftLimits = { appendBytesMax: 1024 * 1024, inflight
 /** Some minutes of heavy writing. */
 export const MEMBER_RING: RingBounds = { eventsMax: 65_536, bytesMax: 64 * 1024 * 1024 };
 
-/** How often the leader is told which clients were heard of, and checks for expired sessions. A session can live this much longer than its TTL. */
+/** How often the leader is told which clients were heard of, and checks for expired sessions. A session can live this much longer than its TTL, and in a quiet group by REST_TICKS. */
 export const SESSION_TICKS = 4;
 export const REAP_TICKS = 40;
 /**

@@ -21,7 +21,7 @@ export interface Now {
 export type WaitId = number;
 
 export type MemberEvent =
-  /** Every TICK_MS. */
+  /** One for every TICK_MS. Several can come at once. */
   | { readonly kind: 'tick' }
   | { readonly kind: 'receive'; readonly from: ServerId; readonly message: PeerMessage }
   /** Changes of our own clients, collected in one turn of the event loop. Ids count up from `firstId`. */

@@ -37,10 +37,16 @@ export interface GarbageOptions {
 /** Rows per transaction, which takes some tens of milliseconds. */
 const BATCH = 1_000;
 const DELETE_TIMEOUT_MS = 30_000;
+/** A cluster that has deleted nothing for a while looks less often. */
+const IDLE = { afterRounds: 25, factor: 4 };
 
 export function startGarbageLoop(context: MasterContext, { graceMs = 30_000, pauseMs = 2_000 }: GarbageOptions = {}): Loop {
   const undecided: Undecided = new Map();
-  const round = async (): Promise<number> => ((await collectOnce(context, graceMs, undecided)) ? 0 : pauseMs);
+  let emptyRounds = 0;
+  const round = async (): Promise<number> => {
+    emptyRounds = (await collectOnce(context, graceMs, undecided)) ? 0 : emptyRounds + 1;
+    return emptyRounds === 0 ? 0 : pauseMs * (emptyRounds < IDLE.afterRounds ? 1 : IDLE.factor);
+  };
   const timing = { intervalMs: pauseMs, firstMs: 0, clock: systemClock };
   return startLoop({ name: 'garbage', ...timing, log: context.log, isPassing: isDatabaseAway, round });
 }

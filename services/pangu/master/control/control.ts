@@ -105,6 +105,9 @@ function forget(): void {
   healingMetrics.storageMisfits.reset();
 }
 
+/** While no chunk server is missing, comes or goes, the tables are read only in one of so many rounds. */
+const CALM_ROUNDS = 10;
+
 interface Duty {
   name: string;
   /** @returns the pause until the next run */
@@ -116,6 +119,7 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
   const suspects: Suspects = new Map();
   let sweptAtMs = Number.NEGATIVE_INFINITY;
   let misfits: Misfits | undefined;
+  let calm = { up: '', untilMs: 0 };
   return [
     {
       name: 'mark',
@@ -124,7 +128,18 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
         return markMs;
       },
     },
-    { name: 'watch', run: () => watch(control).then(() => watchMs) },
+    {
+      name: 'watch',
+      run: async () => {
+        const up = control.chunkServers
+          .list()
+          .map(({ id }) => id)
+          .join();
+        if (up === calm.up && performance.now() < calm.untilMs) return watchMs;
+        calm = { up, untilMs: (await watch(control)) > 0 ? 0 : performance.now() + CALM_ROUNDS * watchMs };
+        return watchMs;
+      },
+    },
     {
       name: 'mend',
       run: async () => {
@@ -135,9 +150,10 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
     {
       name: 'sweep',
       run: async () => {
-        // Read the setting each time, so that a new interval takes effect at once.
+        // Read the setting each time, so that a new interval takes effect soon.
         const { sweepMs } = await control.healing();
-        if (!misfits || performance.now() < sweptAtMs + sweepMs) return watchMs;
+        if (!misfits) return watchMs;
+        if (performance.now() < sweptAtMs + sweepMs) return Math.min(sweepMs, mendMs);
         await sweepOnce(control, suspects, misfits);
         sweptAtMs = performance.now();
         return watchMs;
@@ -162,13 +178,15 @@ function repeat({ ending, log }: ControlContext, { name, run }: Duty, lose: () =
   return startLoop({ name: 'control.duty', ...timing, log: log.child({ duty: name }), isPassing: isDatabaseAway, round }).ended;
 }
 
-async function watch(control: ControlContext): Promise<void> {
+/** @returns how many chunk servers are missing */
+async function watch(control: ControlContext): Promise<number> {
   await watchNodes(control);
   const [missed] = (await control.db.execute(
     sql`select count(*) filter (where dead_at is null)::int as away, count(dead_at)::int as dead from pangu.nodes`,
   )) as unknown as { away: number; dead: number }[];
   healingMetrics.nodesMissed.set({ state: 'away' }, missed!.away);
   healingMetrics.nodesMissed.set({ state: 'dead' }, missed!.dead);
+  return missed!.away + missed!.dead;
 }
 
 async function mendOnce(control: ControlContext, pace: Pace): Promise<{ worked: boolean; lookMs: number }> {

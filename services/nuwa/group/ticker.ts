@@ -1,0 +1,70 @@
+import { REST_TICKS, RESTED_TICKS_MAX, TICK_MS } from '../core/member/settings.ts';
+
+/** After something has happened, single ticks come for an election timeout and a half. */
+const AWAKE_MS = 1_500;
+
+/**
+ * Says when a member gets its ticks. Waking up costs far more than a tick, so a server of a quiet group gets several at once:
+ *
+ * - A leader sleeps for REST_TICKS, and then sends one round of heartbeats.
+ * - A follower takes its ticks when these arrive, and sleeps a little longer than the leader. If they are late, it gets single ticks. So it runs for leader as soon as
+ *   it would without resting, and not at the same moment as the others.
+ *
+ * It never gives more ticks than it meant to sleep. If this process was suspended, the others were not silent.
+ */
+export class Ticker {
+  readonly #onDue: () => void;
+  readonly #nowMs: () => number;
+  #timer: NodeJS.Timeout | undefined;
+  #sinceMs: number;
+  #planned = 1;
+  #isDue = false;
+  #awakeUntilMs = 0;
+
+  constructor(onDue: () => void, nowMs = (): number => performance.now()) {
+    this.#onDue = onDue;
+    this.#nowMs = nowMs;
+    this.#sinceMs = nowMs();
+  }
+
+  start(): void {
+    this.wake();
+    this.#plan(1);
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer);
+  }
+
+  /** Call this when time must be exact for a while. @returns whether it rests, and needs a `take` to stop that */
+  wake(): boolean {
+    this.#awakeUntilMs = this.#nowMs() + AWAKE_MS;
+    return this.#planned > 1;
+  }
+
+  /** Call this in each turn. `isFollowing`: the turn has a message of the leader. @returns the ticks that come before the events of the turn */
+  take({ isLeader, isFollowing }: { isLeader: boolean; isFollowing: boolean }): number {
+    const nowMs = this.#nowMs();
+    const isAwake = nowMs < this.#awakeUntilMs;
+    const rest = isLeader ? REST_TICKS : isFollowing ? RESTED_TICKS_MAX : 1;
+    const wanted = isAwake ? 1 : rest;
+    const isChanging = isAwake ? this.#planned > 1 : isFollowing;
+    if (!this.#isDue && !isChanging) return 0;
+    const ticks = this.#isDue ? this.#planned : Math.min(this.#planned, Math.floor((nowMs - this.#sinceMs) / TICK_MS));
+    this.#sinceMs = ticks === this.#planned ? nowMs : this.#sinceMs + ticks * TICK_MS;
+    this.#plan(wanted);
+    return ticks;
+  }
+
+  #plan(ticks: number): void {
+    clearTimeout(this.#timer);
+    [this.#planned, this.#isDue] = [ticks, false];
+    this.#timer = setTimeout(
+      () => {
+        this.#isDue = true;
+        this.#onDue();
+      },
+      Math.max(1, Math.ceil(this.#sinceMs + ticks * TICK_MS - this.#nowMs())),
+    );
+  }
+}
