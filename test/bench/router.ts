@@ -9,8 +9,10 @@ import { runProgram } from '../../services/base/run-program.ts';
 import type { BenchOptions, Row } from './main.ts';
 
 /**
- * The router beside haproxy with one thread, in turns, in front of the same instance. Needs `haproxy` and `wrk` on PATH. Everything runs on one machine, so
+ * The router beside haproxy with one thread and a bare proxy in Node, in turns, in front of the same instance. Needs `haproxy` and `wrk` on PATH. Everything runs on one machine, so
  * processor time per request says more than requests per second when there are few cores.
+ *
+ * To profile the router: NODE_OPTIONS=--perf-basic-prof perf record -a -g -- npm run bench -- router --quick; perf report --no-children
  */
 const CONNECTIONS = 32;
 
@@ -22,18 +24,20 @@ interface Measured {
 
 export async function run({ quick, say, rounds = quick ? 3 : 9 }: BenchOptions): Promise<Row[]> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-bench-'));
-  const [instance, router, haproxy] = [await freePort(), await freePort(), await freePort()];
+  const [instance, router, haproxy, bare] = [await freePort(), await freePort(), await freePort(), await freePort()];
   const processes: ChildProcess[] = [];
   try {
     processes.push(await startPart('instance', instance));
     processes.push(await startPart('router', router, instance));
     processes.push(await startHaproxy(directory, haproxy, instance));
-    const peers = { router: { port: router, pid: processes[1]!.pid! }, haproxy: { port: haproxy, pid: processes[2]!.pid! } };
+    processes.push(await startPart('bare', bare, instance));
+    const at = (port: number, i: number) => ({ port, pid: processes[i]!.pid! });
+    const peers = { router: at(router, 1), haproxy: at(haproxy, 2), bare: at(bare, 3) };
     const seconds = quick ? 2 : 5;
     for (const { port, pid } of Object.values(peers)) await measure(port, pid, seconds); // until the code is compiled
-    const all: Record<keyof typeof peers, Measured[]> = { router: [], haproxy: [] };
+    const all: Record<keyof typeof peers, Measured[]> = { router: [], haproxy: [], bare: [] };
     for (let round = 0; round < rounds; round++)
-      for (const name of ['router', 'haproxy'] as const) {
+      for (const name of ['router', 'haproxy', 'bare'] as const) {
         const measured = await measure(peers[name].port, peers[name].pid, seconds);
         all[name].push(measured);
         say(
@@ -47,7 +51,7 @@ export async function run({ quick, say, rounds = quick ? 3 : 9 }: BenchOptions):
   }
 }
 
-function rowOf({ router, haproxy }: Record<'router' | 'haproxy', Measured[]>): Row {
+function rowOf({ router, haproxy, bare }: Record<'router' | 'haproxy' | 'bare', Measured[]>): Row {
   const ratio = (of: (measured: Measured) => number): number => median(router.map((measured, round) => of(measured) / of(haproxy[round]!)));
   return {
     what: `answers of 1000 bytes to ${CONNECTIONS} connections: medians`,
@@ -55,6 +59,7 @@ function rowOf({ router, haproxy }: Record<'router' | 'haproxy', Measured[]>): R
       'router requests/s': median(router.map(({ perSecond }) => perSecond)),
       'haproxy requests/s': median(haproxy.map(({ perSecond }) => perSecond)),
       'requests/s, router to haproxy': ratio(({ perSecond }) => perSecond),
+      'requests/s, bare proxy to haproxy': median(bare.map(({ perSecond }, round) => perSecond / haproxy[round]!.perSecond)),
       'p99, router to haproxy': ratio(({ p99Ms }) => p99Ms),
       'processor time, router to haproxy': ratio(({ cpuUs }) => cpuUs),
     },

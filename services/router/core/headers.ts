@@ -82,7 +82,8 @@ export function requestHeaders(raw: readonly string[], { address, protocol, host
 
 /** The headers for the client. */
 export function responseHeaders<Value>(headers: Readonly<Record<string, Value>>): Record<string, Value> {
-  const dropped = namedBy(headers.connection === undefined ? [] : [headers.connection].flat().map(String));
+  const { connection = 'keep-alive' } = headers;
+  const dropped = connection === 'keep-alive' ? undefined : namedBy([connection].flat().map(String));
   const kept: Record<string, Value> = {};
   for (const name in headers) if (!OF_CONNECTION.has(name) && !dropped?.has(name)) kept[name] = headers[name]!;
   return kept;
@@ -99,6 +100,7 @@ export function withoutRepeats(
 
 /** Headers that `Connection` names are for that connection only. */
 function namedBy(connection: readonly string[]): ReadonlySet<string> | undefined {
+  if (connection.every((value) => value === 'keep-alive')) return undefined;
   const names = connection.flatMap((value) => value.toLowerCase().split(',')).map((name) => name.trim());
   return names.every((name) => name === 'keep-alive' || name === 'close') ? undefined : new Set(names);
 }
