@@ -14,6 +14,8 @@ import { zipfText } from './text.ts';
  * Jobs over 1 GiB beside programs for one machine: `npm run bench -- batch --peers DIR`, where DIR is made by `python3 -m venv DIR` and
  * `DIR/bin/pip install duckdb pyspark`. All systems take turns, and all results are compared. Feitian reads and writes files with replicas in a running
  * cluster; the others read and write local files, which are not synced.
+ *
+ * To profile a job: NODE_OPTIONS=--perf-basic-prof perf record -a -- npm run bench -- batch --only sort --rounds 1; perf report --sort pid,dso
  */
 const INPUTS: Record<JobName, string> = { wordcount: 'text', sort: 'records' };
 
@@ -100,16 +102,12 @@ function rowsOf(job: JobName, bytes: number, measured: Map<Contender, number[]>)
   const systems = [...measured]
     .filter(([contender]) => contender.job === job)
     .map(([{ name }, times]) => ({ name, seconds: median(times) / 1_000 }));
-  const own = systems.find(({ name }) => name.startsWith('Feitian'));
-  if (!own) return [];
-  const figures = systems.flatMap(({ name, seconds }): [string, number][] =>
-    name === own.name
-      ? [[`${name}, seconds`, seconds]]
-      : [
-          [`${name}, seconds`, seconds],
-          [`${own.name} / ${name}`, own.seconds / seconds],
-        ],
-  );
+  const ours = systems.filter(({ name }) => name.startsWith('Feitian'));
+  if (ours.length === 0) return [];
+  const figures = systems.flatMap((system): [string, number][] => [
+    [`${system.name}, seconds`, system.seconds],
+    ...(ours.includes(system) ? [] : ours).map((own): [string, number] => [`${own.name} / ${system.name}`, own.seconds / system.seconds]),
+  ]);
   return [{ what: `${job} of ${bytes >> 20} MiB`, figures: Object.fromEntries(figures) }];
 }
 

@@ -15,12 +15,14 @@ type Say = BenchOptions['say'];
 
 /**
  * What an idle cluster, small jobs and short instances cost. Beside them, as a measure for the machine: starts of Node and of `true`, two at a time.
- * `--only`: some of the parts below, or how many word counts to submit at once.
+ * `--only`: some of the parts below, or how many word counts to submit at once. With `together` among them, the cluster is one of `feitian up --together
+ * --nuwa-servers 1`.
  *
  * To profile a part: NODE_OPTIONS=--perf-basic-prof perf record -a -g -- npm run bench -- jobs --only modules; perf report --no-children
  */
 export async function run({ quick, say, only = 'idle,single,commands,modules,instances,mixed' }: BenchOptions): Promise<Row[]> {
-  const cluster = await openCluster();
+  // As the README starts it.
+  const cluster = await openCluster(only.includes('together') ? {} : { together: false, nuwaServers: 3 });
   const jobs = quick ? 20 : 100;
   const parts: Record<string, () => Promise<Row>> = {
     idle: () => idle(cluster, quick ? 10 : 30, say),
@@ -32,11 +34,12 @@ export async function run({ quick, say, only = 'idle,single,commands,modules,ins
   };
   try {
     await putInput(cluster);
+    const names = only.split(',').filter((name) => name !== 'together');
     if (Number(only) > 0) return [await manyJobs(cluster, 'commands', Number(only), say)];
-    const unknown = only.split(',').find((name) => !Object.hasOwn(parts, name));
+    const unknown = names.find((name) => !Object.hasOwn(parts, name));
     if (unknown) throw new Error(`there is no part ${unknown}; the parts are ${Object.keys(parts).join(', ')}`);
     const rows: Row[] = [];
-    for (const name of only.split(',')) rows.push(await parts[name]!());
+    for (const name of names) rows.push(await parts[name]!());
     const node = await timed(async () => execFileSync('xargs', ['-P2', '-n1', process.execPath, '-e'], { input: '0\n'.repeat(jobs) }));
     return [
       ...rows,
@@ -85,7 +88,7 @@ async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs
       'seconds until all are done': seconds.at(-1)!,
       'seconds until the first is done': seconds[0]!,
       'places off the order of submission, mean': await placesOffOrder(ended),
-      'MiB of masters and worker, at most': await peakMibOfMasters(cluster),
+      'MiB of the process with the worker, at most': await peakMibOfWorker(cluster),
       'events of one': events.length,
       'workflow tasks of one': events.filter(({ eventType }) => eventType === EVENT_TYPE_WORKFLOW_TASK_COMPLETED).length,
       ...figuresOf('processor ms a job', used),
@@ -154,9 +157,8 @@ async function runJob(cluster: TestCluster, document: object): Promise<WorkflowH
   return handle;
 }
 
-/** All masters and the worker share a process here. */
-async function peakMibOfMasters({ cluster }: TestCluster): Promise<number> {
-  const { pid } = cluster.info.processes.find(({ role }) => role === 'masters')!;
+async function peakMibOfWorker({ cluster }: TestCluster): Promise<number> {
+  const { pid } = cluster.info.processes.find(({ role }) => role === 'masters' || role === 'worker')!;
   return Number(/^VmHWM:\s+(\d+)/m.exec(await readFile(`/proc/${pid}/status`, 'utf8'))![1]) / 1_024;
 }
 

@@ -20,6 +20,8 @@ import { type Case, type Contender, inRounds, type Line, linesOf, type Measured 
  *
  * Reads are linearizable ones: etcd's `get`; ZooKeeper's `sync` and `get`; at Nuwa's door a `get` is linearizable by itself, and what ZooKeeper's clients
  * do for it, `sync` and `get`, is measured too.
+ *
+ * To profile it: NODE_OPTIONS=--perf-basic-prof perf record -a -- npm run bench -- nuwa --only writes --quick; perf report --sort comm,dso
  */
 const PEERS = fileURLToPath(new URL('../../../shared/peers', import.meta.url));
 const VALUE_BYTES = 256;

@@ -101,7 +101,8 @@ export class Container {
   }
 
   async #start({ resources }: BatchRequest): Promise<RunnerProcess> {
-    const runner = await RunnerProcess.start({ directory: this.directory, env: this.#options.env, memoryMiB: resources.memoryMiB });
+    const { directory, env, fence } = this.#options;
+    const runner = await RunnerProcess.start({ directory, env, memoryMiB: resources.memoryMiB, isFenced: fence !== undefined });
     const group = await this.#options.groups?.create(runner.pid);
     if (group) runner.whyKilled = () => group.whyKilled();
     this.#group = group;

@@ -15,6 +15,11 @@ const START_TIMEOUT_MS = 30_000;
 /** Share of the container's memory for V8's heap. Buffers are outside this heap. */
 const HEAP_SHARE = 0.5;
 const HEAP_MIB_MIN = 64;
+/**
+ * With incremental marking, V8 collects the whole heap after each 15 MiB of buffers, which took a fifth of a runner's time in a sort. Without it, that happens after
+ * 64 MiB, which a small container cannot spare, and which could cost one inside a fence its life.
+ */
+const RARE_COLLECTION_MIB_MIN = 256;
 /** How long to wait for the end of the other processes of a dead runner's group. */
 const GROUP_ENDS_MS = 1_000;
 
@@ -27,6 +32,8 @@ export interface RunnerOptions {
   directory: string;
   env: Record<string, string>;
   memoryMiB: number;
+  /** It is killed if it uses too much memory. */
+  isFenced?: boolean;
 }
 
 interface Pending {
@@ -82,10 +89,12 @@ export class RunnerProcess {
     void this.exited.then(() => this.#fail());
   }
 
-  static async start({ directory, env, memoryMiB }: RunnerOptions): Promise<RunnerProcess> {
+  static async start({ directory, env, memoryMiB, isFenced }: RunnerOptions): Promise<RunnerProcess> {
     const heapMiB = Math.max(HEAP_MIB_MIN, Math.floor(memoryMiB * HEAP_SHARE));
     const printed = await PrintedPipe.create(join(directory, 'printed'));
-    const child = spawn(process.execPath, [`--max-old-space-size=${heapMiB}`, '--zero-fill-buffers', ...runnerArguments()], {
+    const flags = [`--max-old-space-size=${heapMiB}`, '--zero-fill-buffers'];
+    if (!isFenced && memoryMiB >= RARE_COLLECTION_MIB_MIN) flags.push('--no-incremental-marking');
+    const child = spawn(process.execPath, [...flags, ...runnerArguments()], {
       cwd: join(directory, 'work'),
       env,
       stdio: ['ignore', printed.input.fd, printed.input.fd, 'ipc', 'pipe', printed.output.fd], // see GUARD_FD and PRINTED_FD
