@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
 import temporal from '@temporalio/proto';
 import { inParallel } from '../../services/base/in-parallel.ts';
+import { runProgram } from '../../services/base/run-program.ts';
 import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { feitian } from '../infra/feitian.ts';
 import type { BenchOptions, Row } from './main.ts';
@@ -52,8 +53,8 @@ export async function run({ quick, say, only = 'idle,single,commands,modules,ins
 
 async function idle(cluster: TestCluster, seconds: number, say: Say): Promise<Row> {
   say('an idle cluster …');
-  // Processes compile and collect garbage for a while after their start.
-  await delay(1_000 * seconds);
+  // Processes compile and collect garbage for two minutes after their start.
+  await delay(4_000 * seconds);
   const used = await msByPart(cluster, seconds, () => delay(1_000 * seconds));
   return {
     what: 'an idle cluster',
@@ -126,7 +127,8 @@ async function shortInstances(cluster: TestCluster, count: number, say: (line: s
     const document = { name: 'short', tasks: { work: { run, instances, backup: { enabled: false } } } };
     let attemptMs = 0;
     const { ms } = await timed(async () => {
-      attemptMs = (await resultOf(await cluster.submit(document))).tasks.work!.attemptMs;
+      const work = (await resultOf(await cluster.submit(document))).tasks.work!;
+      attemptMs = work.attemptMs;
     });
     return { perSecond: (instances * 1_000) / ms, ms, attemptMs };
   };
@@ -134,7 +136,8 @@ async function shortInstances(cluster: TestCluster, count: number, say: (line: s
   const modules = await rateOf(count, { module: 'pangu://local/bench/idle.mjs#idle' });
   const commands = await rateOf(count, { command: ['true'] });
   const xargs = await timed(async () => {
-    execFileSync('xargs', ['-P2', '-n1', 'true'], { input: 'x\n'.repeat(count) });
+    // Not synchronously: this process has connections to the cluster, which would be taken for dead.
+    await runProgram('sh', ['-c', `yes | head -${count} | xargs -P2 -n1 true`], { timeoutMs: 600_000 });
   });
   say('instances that sleep for a second …');
   // One container of one cpu on each node of a default cluster.

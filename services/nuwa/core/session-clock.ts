@@ -36,7 +36,7 @@ export class SessionClock {
     return true;
   }
 
-  /** Returns the expired sessions, and marks them as closing. `everyMs`: how often this is called. */
+  /** Returns the expired sessions, and marks them as closing. `everyMs`: the longest usual time between two calls. */
   due(state: TreeState, nowMs: number, everyMs: number): string[] {
     this.#everyMs = everyMs;
     this.#lookedAtMs ??= nowMs;
