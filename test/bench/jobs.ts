@@ -127,8 +127,7 @@ async function shortInstances(cluster: TestCluster, count: number, say: (line: s
     const document = { name: 'short', tasks: { work: { run, instances, backup: { enabled: false } } } };
     let attemptMs = 0;
     const { ms } = await timed(async () => {
-      const work = (await resultOf(await cluster.submit(document))).tasks.work!;
-      attemptMs = work.attemptMs;
+      attemptMs = (await resultOf(await cluster.submit(document))).tasks.work!.attemptMs;
     });
     return { perSecond: (instances * 1_000) / ms, ms, attemptMs };
   };
@@ -136,7 +135,7 @@ async function shortInstances(cluster: TestCluster, count: number, say: (line: s
   const modules = await rateOf(count, { module: 'pangu://local/bench/idle.mjs#idle' });
   const commands = await rateOf(count, { command: ['true'] });
   const xargs = await timed(async () => {
-    // Not synchronously: this process has connections to the cluster, which would be taken for dead.
+    // Not synchronously: this process must keep its connections to the cluster alive.
     await runProgram('sh', ['-c', `yes | head -${count} | xargs -P2 -n1 true`], { timeoutMs: 600_000 });
   });
   say('instances that sleep for a second …');

@@ -17,8 +17,8 @@ const VXLAN = 'vxlan id 1099 dstport 4789';
 const EVERYBODY = '00:00:00:00:00:00';
 
 /** Runs `ip` in this computer's own network. */
-export async function ip(...words: string[]): Promise<string> {
-  return (await runProgram('ip', words.join(' ').split(' '), { timeoutMs: 30_000, env: { PATH: TOOLS_PATH } })).stdout;
+export async function ip(command: string): Promise<string> {
+  return (await runProgram('ip', command.split(' '), { timeoutMs: 30_000, env: { PATH: TOOLS_PATH } })).stdout;
 }
 
 export class Bridge {

@@ -1,7 +1,7 @@
 /** The role `ecs-bridge`. */
 import { lookup } from 'node:dns/promises';
 import { systemClock } from '../../base/clock.ts';
-import { hasCode, messageOf } from '../../base/errors.ts';
+import { messageOf, unless } from '../../base/errors.ts';
 import { createLogger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
 import type { StartRole } from '../../base/role.ts';
@@ -53,8 +53,6 @@ async function addressOf(nuwa: NuwaClient, host: string): Promise<string> {
     const taken = await childrenOf(nuwa, BRIDGES_PATH);
     const hosts = new Map(taken.map(({ path, value }) => [path.slice(BRIDGES_PATH.length + 1), Buffer.from(value).toString()]));
     for (const [address, each] of hosts) if (each === host) return address;
-    await nuwa.create(`${BRIDGES_PATH}/${freeBridgeAddress(hosts)}`, Buffer.from(host), { parents: true }).catch((error) => {
-      if (!hasCode(error, 'NodeExists')) throw error;
-    });
+    await nuwa.create(`${BRIDGES_PATH}/${freeBridgeAddress(hosts)}`, Buffer.from(host), { parents: true }).catch(unless('NodeExists'));
   }
 }
