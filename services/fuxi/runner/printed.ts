@@ -7,7 +7,7 @@ import { readSync } from 'node:fs';
 
 /** File descriptor of the end for reading. It never waits. */
 export const PRINTED_FD = 5;
-/** A new one for each look made garbage collection a fifth of a short attempt. */
+/** Is reused, because a new one for each look makes garbage collection a fifth of a short attempt. */
 const piece = Buffer.allocUnsafeSlow(64 * 1024);
 
 /** Returns what was printed since the last call. Each piece is valid until the next. */

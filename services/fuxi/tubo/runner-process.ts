@@ -16,8 +16,8 @@ const START_TIMEOUT_MS = 30_000;
 const HEAP_SHARE = 0.5;
 const HEAP_MIB_MIN = 64;
 /**
- * With incremental marking, V8 collects the whole heap after each 15 MiB of buffers, which took a fifth of a runner's time in a sort. Without it, that happens after
- * 64 MiB, which a small container cannot spare, and which could cost one inside a fence its life.
+ * With incremental marking, V8 collects the whole heap after each 15 MiB of buffers, which takes a fifth of a runner's time in a sort. Without it, that happens after
+ * 64 MiB, which a small container cannot spare. Inside a fence, that memory could get it killed.
  */
 const RARE_COLLECTION_MIB_MIN = 256;
 /** How long to wait for the end of the other processes of a dead runner's group. */
