@@ -23,6 +23,8 @@ import { leaseFields } from './write-contract.ts';
  * over, because somebody might still read from that replica.
  */
 export const RANDOM_PLACE_MS = 2_000;
+/** Servers that were away together come back one after the other. After the first, the others get this long before their replicas are dropped. */
+export const RANDOM_RETURN_MS = 5_000;
 export const RANDOM_INDEXES_MAX = 1_024;
 
 const indexSchema = z
@@ -149,7 +151,7 @@ export const randomMethods = {
   /**
    * Makes `survivors` the only valid replicas of a chunk and gives them the next version. When this returns, the others are never read again. If
    * somebody else has done this since `version`, it returns the current state.
-   * Errors: ESTALE, EIO (fewer than the file's `minReplicas`).
+   * Errors: ESTALE, EIO (fewer than the file's `minReplicas`, or none of them answers).
    */
   bumpVersion: idempotentMethod({
     request: z.object({ ...heldSchema, chunk: idSchema, version: versionSchema, survivors: z.array(nodeSchema).min(1).max(REPLICAS_MAX) }),

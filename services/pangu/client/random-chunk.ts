@@ -3,7 +3,7 @@ import type { ServiceClient } from '../../kuafu/contract.ts';
 import { ChunkError, type ChunkServerContract } from '../chunk-contract.ts';
 import { PanguError } from '../contract.ts';
 import { crc } from '../crc.ts';
-import type { RandomPlace } from '../random-contract.ts';
+import { RANDOM_RETURN_MS, type RandomPlace } from '../random-contract.ts';
 import type { ClientContext } from './context.ts';
 
 /**
@@ -34,6 +34,7 @@ export interface RandomOwner {
   failed(error: unknown): void;
 }
 
+type Replica = RandomPlace['replicas'][number];
 type Send = (
   server: ServiceClient<ChunkServerContract>,
   named: { node: string; chunk: string; version: number; ticket?: string },
@@ -116,14 +117,15 @@ export class RandomChunkWriter {
   }
 
   /**
-   * Checks a node that did not answer for another chunk, and drops its replica if it does not answer here either. So all chunks wait for this at
-   * the same time, instead of each at its next write.
+   * Checks a node that did not answer for another chunk, and drops its replica if it is the only one that does not answer here. So all
+   * chunks wait for this at the same time, instead of each at its next write.
    */
   async suspect(node: string): Promise<void> {
     const place = this.#place;
     const replica = place?.replicas.find((each) => each.node === node);
     if (!place || !replica || this.#mending || place.replicas.length <= Math.max(1, this.#owner.minReplicas)) return;
-    if (replica.address !== undefined && (await this.#isSound(place, node, replica.address))) return;
+    const sound = await Promise.all(place.replicas.map((each) => this.#isSound(place, each)));
+    if (place.replicas.some((each, i) => sound[i] === (each === replica))) return;
     if (this.#place !== place || this.#mending) return;
     this.#accuse(place, node, new Error(`${node} does not answer`));
     await this.#startMending(place, undefined);
@@ -158,11 +160,7 @@ export class RandomChunkWriter {
     return this.#mending;
   }
 
-  async #sendTo(
-    { chunk, version, ticket }: RandomPlace,
-    { node, address }: { node: string; address?: string },
-    send: Send,
-  ): Promise<string> {
+  async #sendTo({ chunk, version, ticket }: RandomPlace, { node, address }: Replica, send: Send): Promise<string> {
     if (address === undefined) throw new Error(`${node} is not registered`);
     for (let attempt = 1; ; attempt++) {
       try {
@@ -198,6 +196,8 @@ export class RandomChunkWriter {
       const giveUpAtMs = context.clock.monotonicMs() + patienceMs;
       let now = place;
       let survivors = place.replicas.map(({ node }) => node).filter((node) => !this.#accused.has(node));
+      // Several that are silent at once suggest an outage. Those that answered just before it may be in it too, so ask all again.
+      if ([...this.#accused.values()].filter(({ guilty }) => !guilty).length > 1) survivors = [];
       for (;;) {
         if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(now, survivors))) throw this.#lost(error);
         try {
@@ -220,21 +220,27 @@ export class RandomChunkWriter {
 
   /**
    * If too few replicas are left, waits for those that only did not answer. They have everything that was acknowledged, because nothing was
-   * acknowledged without them.
+   * acknowledged without them. Once enough are back, the rest get a little longer.
    * Adds to `survivors`; returns false if there are still too few.
    */
   async #awaitOthers(place: RandomPlace, survivors: string[]): Promise<boolean> {
     const { context, minReplicas, patienceMs } = this.#owner;
-    const giveUpAtMs = context.clock.monotonicMs() + patienceMs;
+    const isAwaited = ({ node }: { node: string }): boolean => !survivors.includes(node) && !this.#accused.get(node)?.guilty;
+    let giveUpAtMs = context.clock.monotonicMs() + patienceMs;
+    let isEnough = false;
     for (;;) {
       // Get their current addresses.
       const now = await this.#owner.allocate(this.#index);
-      for (const { node, address } of now.replicas) {
-        if (survivors.includes(node) || address === undefined || this.#accused.get(node)?.guilty) continue;
-        if (await this.#isSound(now, node, address)) survivors.push(node);
+      await Promise.all(
+        now.replicas.filter(isAwaited).map(async (replica) => {
+          if (await this.#isSound(now, replica)) survivors.push(replica.node);
+        }),
+      );
+      if (!isEnough && survivors.length >= Math.max(1, minReplicas)) {
+        isEnough = true;
+        giveUpAtMs = context.clock.monotonicMs() + Math.min(RANDOM_RETURN_MS, patienceMs);
       }
-      if (survivors.length >= Math.max(1, minReplicas)) return true;
-      if (context.clock.monotonicMs() >= giveUpAtMs) return false;
+      if ((isEnough && !now.replicas.some(isAwaited)) || context.clock.monotonicMs() >= giveUpAtMs) return isEnough;
       await context.clock.sleep(PAUSE_MS);
       if (now.version === place.version) continue;
       // Somebody else changed the chunk. The master returns the current state, whichever survivors are named.
@@ -243,7 +249,8 @@ export class RandomChunkWriter {
     }
   }
 
-  async #isSound({ chunk, version, ticket }: RandomPlace, node: string, address: string): Promise<boolean> {
+  async #isSound({ chunk, version, ticket }: RandomPlace, { node, address }: Replica): Promise<boolean> {
+    if (address === undefined) return false;
     try {
       const { boot } = await this.#owner.context
         .chunkServerAt(address)

@@ -17,6 +17,8 @@ export interface ChunkServerInfo extends PlacementNode {
   /** The size of the disks that accept chunks; 0 if an older server does not report it. @default 0 */
   totalBytes?: number;
   disks?: readonly DiskSpace[];
+  /** Since when this master has seen it registered, by `performance.now()`. */
+  upSinceMs?: number;
 }
 
 /** The chunk servers that are registered now. */

@@ -107,6 +107,18 @@ describe('a server that is missed', () => {
     await expect.poll(isClean).toBe(true);
   });
 
+  it('does not keep an open random file short of a replica in chunks that nobody writes to', async () => {
+    const file = await pangu.open('/idle', 'wx', { kind: 'random', chunkBytes: MIB });
+    await file.pwrite(0, Buffer.from('written once'));
+    await file.sync();
+    const [node] = (await nodesOf('/idle'))[0]!;
+    await cluster.killChunkServer(node!);
+    await expect.poll(() => nodesOf('/idle')).toEqual([cluster.nodes.filter((other) => other !== node)]);
+    await file.close();
+    await cluster.startChunkServer(node!);
+    await expect.poll(isClean).toBe(true);
+  });
+
   it('does not keep a random file short of a replica, nor too many of them when it is back', async () => {
     const file = await pangu.open('/anywhere', 'wx', { kind: 'random', chunkBytes: MIB });
     await file.pwrite(MIB - 3, Buffer.from('across'));

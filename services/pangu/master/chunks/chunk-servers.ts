@@ -15,7 +15,11 @@ export async function watchChunkServers(nuwa: NuwaClient, log: Logger): Promise<
   await followService(nuwa, CHUNK_SERVICE, {
     signal: stopping.signal,
     log,
-    up: (instance) => void servers.set(instance.instance, infoOf(instance)),
+    up: (instance) => {
+      const known = servers.get(instance.instance);
+      const upSinceMs = known?.address === instance.address ? known.upSinceMs : performance.now();
+      servers.set(instance.instance, { ...infoOf(instance), upSinceMs });
+    },
     down: (id) => void servers.delete(id),
   });
   return { list: () => [...servers.values()], get: (node) => servers.get(node), stop: () => stopping.abort() };

@@ -5,6 +5,7 @@ import { RANDOM_INDEXES_MAX, type RandomPlace } from '../../random-contract.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { beginRandomCopy, countRandomCopy } from '../random/random-copy.ts';
 import { findRandomChunk, keepReplicas, placeOf } from '../random/random-replicas.ts';
+import { deadNodes } from '../replicas/dead-nodes.ts';
 
 export async function randomMend(context: MasterContext, { file, target, ...wish }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
   const row = await findRandomChunk(context.db, wish.chunk);
@@ -20,21 +21,22 @@ export async function randomMend(context: MasterContext, { file, target, ...wish
 }
 
 /**
- * Replicas on draining servers do not count. There cannot be more replicas than servers. Returns a limited number of chunks; the caller asks
- * again after it has repaired them.
+ * Replicas on draining or dead servers do not count. There cannot be more replicas than servers. Returns a limited number of chunks, those with
+ * the fewest replicas first; the caller asks again after it has repaired them.
  */
 export async function randomShort({ db, chunkServers }: MasterContext, { file }: { file: string }): Promise<{ indexes: number[] }> {
   const servers = chunkServers.list();
   const possible = servers.filter(({ draining }) => !draining).length;
-  const leaving = JSON.stringify(servers.filter(({ draining }) => draining).map(({ id }) => id));
+  const dead = (await deadNodes(db)).filter((node) => !chunkServers.get(node));
+  const leaving = JSON.stringify([...dead, ...servers.filter(({ draining }) => draining).map(({ id }) => id)]);
   const short = await rows<{ index: number }>(
     db,
     sql`
-      select c.index from pangu.chunks c join pangu.inodes i on i.id = c.file
-      where c.file = ${file} and c.length > 0 and (
+      select c.index from pangu.chunks c join pangu.inodes i on i.id = c.file, lateral (
         select count(*) from pangu.replicas r where r.chunk = c.id and r.node not in (select jsonb_array_elements_text(${leaving}::jsonb))
-      ) < least(i.replicas, ${possible}::int)
-      order by c.index limit ${RANDOM_INDEXES_MAX}`,
+      ) staying
+      where c.file = ${file} and c.length > 0 and staying.count < least(i.replicas, ${possible}::int)
+      order by staying.count, c.index limit ${RANDOM_INDEXES_MAX}`,
   );
   return { indexes: short.map(({ index }) => index) };
 }

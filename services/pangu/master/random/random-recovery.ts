@@ -1,7 +1,9 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
+import { RANDOM_RETURN_MS } from '../../random-contract.ts';
 import { discardChunks, NODES } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 import {
@@ -13,6 +15,7 @@ import {
   type SeenWith,
   unclaim,
 } from '../files/recovery-claim.ts';
+import { DEAD } from '../replicas/dead-nodes.ts';
 import { ACKNOWLEDGED } from '../tree/quotas.ts';
 import { askVersion, keepReplicas } from './random-replicas.ts';
 
@@ -20,15 +23,13 @@ import { askVersion, keepReplicas } from './random-replicas.ts';
  * Closes a `random` file whose writer has failed. Its last writes may be on some replicas and not on others, and readers must not see both
  * states.
  *
+ *   0. wait     if some of its servers have just come back, for the others
  *   1. claim    one transaction: `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden file is
- *      removed at once
- *   2. fence    each chunk gets the next version on all of its servers, which then refuse late writes of the old writer, and return their
- *      `digest`
+ *               removed at once. If a chunk has no replica on a registered server, nothing more is done
+ *   2. fence    each chunk gets the next version on all of its servers, which then refuse late writes of the old writer, and return their `digest`
  *   3. equal    replicas can only differ in writes that were not acknowledged. The content that most of them have is kept, and the others fetch
- *      the
- *               differences. Replicas that do not answer or fail no longer count
- *   4. record   one transaction, if the epoch is unchanged: size of the file, chunks that were never created are deleted, state `closed`, no
- *      writer
+ *               the differences. Replicas that do not answer or fail no longer count
+ *   4. record   one transaction, if the epoch is unchanged: size of the file, chunks that were never created are deleted, state `closed`, no writer
  *
  * Every step can be repeated. A chunk that still has to be cut (its row is shorter than a normal chunk) is cut. The file ends at the last written
  * byte, so acknowledged writes after the size that a master knew are kept.
@@ -37,6 +38,7 @@ const CLAIM_MS = 60_000;
 const PULL_TIMEOUT_MS = 60_000;
 const CUT_TIMEOUT_MS = 10_000;
 const PARALLEL_MAX = 8;
+const LOOK_MS = 250;
 
 interface Chunk {
   chunk: string;
@@ -54,6 +56,7 @@ export async function recoverRandomFile(
   was: SeenWith,
   { force = false }: RecoveryOptions = {},
 ): Promise<RecoveryOutcome> {
+  await awaitReturningServers(context, file);
   const claimed = await claimFile(context, { file, kind: 'random', was, force, claimMs: CLAIM_MS });
   if (typeof claimed === 'string') return claimed;
   const chunks = await rows<Chunk>(
@@ -61,6 +64,10 @@ export async function recoverRandomFile(
     sql`select c.id as chunk, c.index, c.length, c.version, ${NODES} as nodes from pangu.chunks c where c.file = ${file} order by c.index`,
   );
   const made = chunks.filter(({ length }) => length > 0);
+  if (made.some(({ nodes }) => !nodes.some((node) => context.chunkServers.get(node)))) {
+    await unclaim(context, claimed);
+    return 'missing';
+  }
   const ends: (number | undefined)[] = [];
   try {
     await inParallel(
@@ -88,6 +95,26 @@ export async function recoverRandomFile(
   );
   context.log.info({ file, chunks: made.length, outcome }, 'file.recovered');
   return outcome;
+}
+
+/** Without this, the first server that is back after an outage would keep the only replicas. */
+async function awaitReturningServers(context: MasterContext, file: string): Promise<void> {
+  const giveUpAtMs = performance.now() + 2 * RANDOM_RETURN_MS;
+  for (;;) {
+    const holders = await rows<{ node: string; chunk: string; version: number }>(
+      context.db,
+      sql`
+        select distinct on (r.node) r.node, c.id as chunk, c.version
+        from pangu.inodes i join pangu.chunks c on c.file = i.id join pangu.replicas r on r.chunk = c.id
+        where i.id = ${file} and i.kind = 'random' and i.state = 'open' and c.length > 0 and r.node not in ${DEAD}`,
+    );
+    const lastReturnMs = Math.max(...holders.map(({ node }) => context.chunkServers.get(node)?.upSinceMs ?? Number.NEGATIVE_INFINITY));
+    if (performance.now() >= Math.min(lastReturnMs + RANDOM_RETURN_MS, giveUpAtMs)) return;
+    // A server that was killed stays registered for some seconds, so ask each.
+    const answers = await Promise.all(holders.map(({ node, ...chunk }) => askVersion(context, node, chunk)));
+    if (!answers.includes(undefined)) return;
+    await delay(LOOK_MS);
+  }
 }
 
 /** @returns the end of the chunk; undefined if no replica answers */

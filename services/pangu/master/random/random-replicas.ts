@@ -19,13 +19,12 @@ import { assertEpoch } from '../files/lease.ts';
  * A write is acknowledged when all replicas in the rows have it. So each of them has all acknowledged writes, and any single one is enough. A
  * replica that missed a write must never be read again. So before the writer continues without it:
  *
+ *   0. a replica that stays must answer. Otherwise a good one could be given up for one that never comes back
  *   1. one transaction increases the chunk's version and deletes the row of that replica. Rows only name replicas with the current version
  *   2. the other replicas get the new version, and refuse requests with an older one, such as delayed writes
  *   3. the dropped replica is deleted from its disk, so that clients with a cached location cannot read it. If its server does not answer, this
- *      waits
- *      until no cached location is valid any more: readers ask a master again after `RANDOM_PLACE_MS`. While a backup holds deletions, the
- *      replica stays
- *      on disk with the highest possible version, so that it refuses all readers except the backup
+ *      waits until no cached location is valid any more: readers ask a master again after `RANDOM_PLACE_MS`. While a backup holds deletions, the
+ *      replica stays on disk with the highest possible version, so that it refuses all readers except the backup
  *
  * A remaining replica may not get the new version, because this master fails or its server is down. It still has all acknowledged writes, because
  * there were none with the new version yet. It refuses requests with the new version until a master sends it that version: for the next writer,
@@ -84,10 +83,11 @@ export function placeOf(context: MasterContext, { chunk, index, version, wanted,
 /**
  * `epoch`: that of the writer that asks; undefined if a master has ensured that nobody writes. Replicas that cannot get the new version are
  * dropped too.
- * Errors: ENOENT, ESTALE, EIO (fewer than `minReplicas` are left; nothing has changed, except that some may have been dropped because they did
- * not get the version).
+ * Errors: ENOENT, ESTALE, EIO (fewer than `minReplicas` are left, or none of them answers; some may have been dropped because they did not get
+ * the version).
  */
 export async function keepReplicas(context: MasterContext, wish: BumpWish): Promise<RandomRow> {
+  await assertSurvivorAnswers(context, wish);
   let { version, survivors } = wish;
   for (;;) {
     const { row, dropped } = await inTransaction(context.db, (tx) => bump(tx, { ...wish, version, survivors }));
@@ -97,6 +97,18 @@ export async function keepReplicas(context: MasterContext, wish: BumpWish): Prom
     ({ version } = row);
     survivors = row.nodes.filter((node) => !failed.includes(node));
   }
+}
+
+async function assertSurvivorAnswers(context: MasterContext, { chunk, version, survivors }: BumpWish): Promise<void> {
+  const row = await findRandomChunk(context.db, chunk);
+  const staying = row?.nodes.filter((node) => survivors.includes(node)) ?? [];
+  // Nothing would be dropped, or `bump` refuses.
+  if (row?.version !== version || staying.length === row.nodes.length || staying.length === 0) return;
+  const answers = staying.map(async (node) => (await askVersion(context, node, row)) ?? Promise.reject());
+  await Promise.any(answers).catch(() => {
+    const details = { chunk, file: row.file };
+    throw new PanguError('EIO', `the replicas of chunk ${chunk} that would be left do not answer: ${staying.join(', ')}`, { details });
+  });
 }
 
 async function bump(tx: Queryable, wish: BumpWish): Promise<{ row: RandomRow; dropped: string[] }> {
