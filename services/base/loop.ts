@@ -27,6 +27,9 @@ export interface LoopOptions {
   round(signal: AbortSignal): Promise<void> | Promise<number>;
 }
 
+/** The pause of a loop that has nothing to do until somebody wakes it. */
+export const UNTIL_WOKEN_MS = 3_600_000;
+
 /** Runs background work in rounds, one after the other. A failed round is logged and does not end the loop. */
 export function startLoop(options: LoopOptions): Loop {
   const { name, intervalMs, firstMs = intervalMs, signal, isPassing = () => false, clock, log, round } = options;

@@ -286,7 +286,7 @@ class Client implements KuafuClient {
       body,
       attachment,
       idempotent,
-      // Where nobody else is left it may as well be waited for.
+      patient: call.options.patient === true && call.tries === 1,
       othersLeft,
     };
     const once = stream ? new StreamTry(stream, tryOptions) : new CallTry(tryOptions);

@@ -146,6 +146,8 @@ export interface CallOptions {
    * `timeoutMs`
    */
   tryTimeoutMs?: number;
+  /** For long polls and the like, whose caller notices in another way that the server hangs. Their first try causes a ping only every 5 s, whatever `silenceMs` is. */
+  patient?: boolean;
   signal?: AbortSignal;
   attachment?: Attachment;
   /** W3C traceparent of the call. @default that of the running code (services/base/trace.ts) */

@@ -7,7 +7,7 @@ import { followRoutes } from './background/follow-routes.ts';
 import { followServices } from './background/follow-services.ts';
 import { reportAnswers } from './background/report-answers.ts';
 import { reportClosedPort } from './background/report-closed-port.ts';
-import { reportLoad } from './background/report-load.ts';
+import { type LoadReporter, reportLoad } from './background/report-load.ts';
 import { reportRequests } from './background/report-requests.ts';
 import { type Instance, type Service, Services } from './core/services.ts';
 import { TABLE_FRONTS } from './core/table-fronts.ts';
@@ -43,7 +43,7 @@ export async function routeServices(
   { log, waitMs, ...options }: RouteOptions,
 ): Promise<{ http: string; stop(): Promise<void> }> {
   const services = new Services();
-  const onWait = (service: Service): void => reporter.waits(service);
+  const onWait = (service: Service): void => reporter?.waits(service);
   const onLeft = (instance: Instance, answered: Promise<void>): void => {
     // A front of tables has no agent, and waits for its requests by itself.
     if (instance.application !== TABLE_FRONTS.application) void reportRequests(nuwa, instance, { answered, log });
@@ -52,13 +52,18 @@ export async function routeServices(
   const closing = new AbortController();
   const { signal } = closing;
   let ports: TcpPorts | undefined;
+  let reporter: LoadReporter | undefined;
+  const onRoutes = (): void => {
+    ports?.set(services.byPort());
+    reporter?.changed();
+  };
   const following = await Promise.all([
     followServices(nuwa, { services, onChange: () => router.changed(), signal, log }),
     reportAnswers(nuwa, { answers: router.answers, signal, log }),
-    followRoutes(nuwa, { services, onChange: () => ports?.set(services.byPort()), signal, log }),
+    followRoutes(nuwa, { services, onChange: onRoutes, signal, log }),
   ]);
   const endpoint = await serveEndpoint({ ...options, http2: true }, (server) => router.serve(server));
-  const reporter = reportLoad(nuwa, { services, log });
+  reporter = reportLoad(nuwa, { services, log });
   // Now that the router before has stopped, its ports are free.
   ports = new TcpPorts({
     host: endpoint.host,
@@ -72,7 +77,7 @@ export async function routeServices(
     ports = undefined;
     router.endTunnels();
     await endpoint.stop();
-    await reporter.stop();
+    await reporter?.stop();
     closing.abort();
     await Promise.all(following.map(({ ended }) => ended));
     await router.close();

@@ -16,7 +16,7 @@ import { setDomains } from './ops/set-domains.ts';
 import { setScaling } from './ops/set-scaling.ts';
 import { split } from './ops/split.ts';
 
-export function masterHandlers(context: MasterContext): ServiceHandlers<typeof dayuMasterService> {
+export function masterHandlers(context: MasterContext, { onRule = () => {} } = {}): ServiceHandlers<typeof dayuMasterService> {
   const guard = unavailableWhile(isDatabaseAway, 'Postgres');
   const handle = <Request, Reply>(op: (context: MasterContext, request: Request) => Promise<Reply>) =>
     guard((request: Request) => op(context, request));
@@ -28,7 +28,7 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<typeof d
     history: handle(history),
     beginRollout: handle(beginRollout),
     place: handle(place),
-    setScaling: handle(setScaling),
+    setScaling: handle((...call: Parameters<typeof setScaling>) => setScaling(...call).finally(onRule)),
     split: handle(split),
     removeReleases: handle(removeReleases),
     setDomains: handle(setDomains),

@@ -1,9 +1,11 @@
 import { systemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
+import type { Loop } from '../../base/loop.ts';
 import type { RoleConfig, RunningRole, StartRole } from '../../base/role.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
 import { implement } from '../../kuafu/server.ts';
+import { followService } from '../../nuwa/client.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import {
@@ -53,13 +55,17 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
       log,
     };
     closing(reportMetrics({ db, clock: systemClock, log }));
+    let scaling: Loop | undefined;
+    const scaleNow = (): void => scaling?.wake();
     return {
-      implementations: [implement(dayuMasterService, masterHandlers(context))],
-      begin() {
+      implementations: [implement(dayuMasterService, masterHandlers(context, { onRule: scaleNow }))],
+      async begin() {
         const replacing = replaceLost(context);
-        const loads = new RouterLoads(nuwa, { onNews: () => scaling.wake(), log });
-        const scaling = scaleByRule(context, loads);
-        closing(() => Promise.all([replacing.stop(), loads.stop(), scaling.stop()]));
+        const loads = new RouterLoads(nuwa, { onNews: scaleNow, log });
+        scaling = scaleByRule(context, loads);
+        const stopping = new AbortController();
+        closing(() => Promise.all([stopping.abort(), replacing.stop(), loads.stop(), scaling?.stop()]));
+        await followService(nuwa, TUBO_SERVICE, { up: replacing.wake, down: replacing.wake, signal: stopping.signal, log });
         return {};
       },
     };

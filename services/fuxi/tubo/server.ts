@@ -108,7 +108,8 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           await chmod(directories.packages, 0o700);
         }
         let created = 0;
-        const containers = new Containers((id) => {
+        const containers: Containers = new Containers((id) => {
+          if (containers.limited().length === 0) for (const watch of watches) watch.wake();
           // The number keeps directories apart: a container can be taken over under another id, and then its first id can come back.
           const directory = join(directories.containers, `${segment(id)}.${++created}`);
           const own = fence?.next(containers.users());

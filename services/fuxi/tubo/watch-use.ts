@@ -1,7 +1,7 @@
 /** With `--fence`, ends containers that use more than their grant. It looks every half second, so a program can have more for a moment. */
 import { systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
-import { type Loop, startLoop } from '../../base/loop.ts';
+import { type Loop, startLoop, UNTIL_WOKEN_MS } from '../../base/loop.ts';
 import { type RunningProcess, runningProcesses } from '../../base/running-processes.ts';
 
 const LOOK_MS = 500;
@@ -20,10 +20,12 @@ export interface Limited {
   stopFor(reason: string): Promise<void>;
 }
 
+/** Wake it when the first container is created. */
 export function watchUse(containers: () => Iterable<Limited>, log: Logger, processesMax = PROCESSES_MAX): Loop {
-  const round = async (): Promise<void> => {
-    const running = [...containers()].filter(({ pid }) => pid !== undefined);
-    if (running.length === 0) return;
+  const round = async (): Promise<number> => {
+    const all = [...containers()];
+    const running = all.filter(({ pid }) => pid !== undefined);
+    if (running.length === 0) return all.length === 0 ? UNTIL_WOKEN_MS : LOOK_MS;
     const processes = await runningProcesses();
     const ended: Promise<void>[] = [];
     for (const { pid, uid, memoryMiB, stopFor } of running) {
@@ -32,6 +34,7 @@ export function watchUse(containers: () => Iterable<Limited>, log: Logger, proce
       if (reason !== undefined) ended.push(stopFor(reason));
     }
     await Promise.all(ended);
+    return LOOK_MS;
   };
   return startLoop({ name: 'use', intervalMs: LOOK_MS, clock: systemClock, log, round });
 }

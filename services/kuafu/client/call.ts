@@ -31,6 +31,7 @@ export class CallTry implements PendingCall, Alarmed {
   /** Called when the server is silent. Only calls that can be repeated have it, see PendingCall. */
   readonly silent: ((reason: string) => void) | undefined;
   readonly othersLeft: boolean;
+  readonly patient: boolean;
   #resolve!: (value: unknown) => void;
   #reject!: (error: Error) => void;
 
@@ -51,6 +52,7 @@ export class CallTry implements PendingCall, Alarmed {
     idempotent: boolean;
     /** Another instance could answer. */
     othersLeft: boolean;
+    patient: boolean;
   }) {
     this.atMs = options.deadlineMs;
     this.slot = options.slot;
@@ -67,6 +69,7 @@ export class CallTry implements PendingCall, Alarmed {
     });
     this.silent = options.idempotent ? (reason) => this.giveUp(new Silent(reason)) : undefined;
     this.othersLeft = options.othersLeft;
+    this.patient = options.patient;
     this.#alarm.add(this);
     this.#signal?.addEventListener('abort', this);
     this.#meter.sent(options.body.length + byteLength(options.attachment));

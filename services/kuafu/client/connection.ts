@@ -26,6 +26,8 @@ export interface PendingCall {
   silent?(reason: string): void;
   /** Another instance could answer the call. */
   readonly othersLeft?: boolean;
+  /** See CallOptions. */
+  readonly patient?: boolean;
   /** Called when data or credit for a stream arrived. Returns a description of the error if the frame is invalid. */
   streamed?(frame: Frame): string | undefined;
 }
@@ -37,10 +39,12 @@ export interface PendingCall {
  *   silenceMs          interval between checks; configurable
  *   LOOK_MS_QUICK      shorter interval while there are calls that another instance could answer, or that could bypass a proxy (Detour)
  *   SILENT_MS          after this long without any data, such calls are repeated elsewhere, and a way around the proxy is tried. A garbage
- *   collection or a busy
- *                      processor blocks an event loop for a few hundred milliseconds. If it takes longer, such a call runs twice, which is
- *                      allowed
+ *                      collection or a busy processor blocks an event loop for a few hundred milliseconds. If it takes longer, such a call runs
+ *                      twice, which is allowed
  *   2 × silenceMs      after this long, the connection counts as broken, with all of its calls
+ *
+ * While all pending calls are `patient` and the peer was heard at the last check, the connection rests: the next check comes after
+ * SILENCE_MS_DEFAULT.
  *
  * A check never adds more than the interval between two checks, however late it runs: if this process itself was suspended, the peer was not
  * silent.
@@ -87,6 +91,9 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   #silentMs = 0;
   /** The number of running calls that could be answered in another way. */
   #movable = 0;
+  /** The number of running calls that are not patient. */
+  #urgent = 0;
+  #isResting = false;
 
   /** The room for messages of streams, see Wire. */
   readonly room: SendRoom;
@@ -167,7 +174,12 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   /** Sends the request; returns its id, with which it can be cancelled. */
   call(pending: PendingCall, flags: number, body: Uint8Array, attachment: Parameters<Channel['send']>[0]['attachment']): number {
     const id = this.#newId();
+    if (!pending.patient) this.#urgent++;
     if (this.#pending.size === 0) this.#becomeBusy();
+    if (this.#isResting && this.#urgent > 0) {
+      this.#alarm.remove(this);
+      this.#watch();
+    }
     this.#pending.set(id, pending);
     if (this.#mayMove(pending) && this.#movable++ === 0 && this.#lookMs > LOOK_MS_QUICK) this.#lookSooner();
     this.#channel.send({ kind: FRAME_KINDS.request, flags, number: pending.slot, id, body, attachment });
@@ -240,13 +252,13 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     this.#onClosed();
     const pending = [...this.#pending.values()];
     this.#pending.clear();
-    this.#movable = 0;
+    [this.#movable, this.#urgent, this.#isResting] = [0, 0, false];
     for (const call of pending) call.broken(why);
   }
 
   /** Checks whether the peer still responds. */
   due(): void {
-    this.#watching = false;
+    this.#watching = this.#isResting = false;
     const heard = this.#channel.receivedBytes !== this.#receivedBytesSeen;
     this.#silentMs = heard ? 0 : this.#silentMs + this.#lookMs;
     if (this.#state === 'closed') return;
@@ -265,8 +277,8 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     this.#watch();
   }
 
-  #mayMove({ silent, othersLeft }: PendingCall): boolean {
-    return silent !== undefined && (othersLeft === true || this.detour !== undefined);
+  #mayMove({ silent, othersLeft, patient }: PendingCall): boolean {
+    return !patient && silent !== undefined && (othersLeft === true || this.detour !== undefined);
   }
 
   #handleStreamed(frame: Frame): void {
@@ -322,6 +334,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
 
   #forget(id: number, pending: PendingCall): void {
     this.#pending.delete(id);
+    if (!pending.patient) this.#urgent--;
     if (this.#mayMove(pending)) this.#movable--;
   }
 
@@ -335,7 +348,8 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     this.#watching = true;
     this.#receivedBytesSeen = this.#channel.receivedBytes;
     this.#lookMs = Math.min(this.#movable > 0 ? LOOK_MS_QUICK : Number.POSITIVE_INFINITY, this.#silenceMs, this.#goneMs - this.#silentMs);
-    this.atMs = this.#nowMs() + this.#lookMs;
+    this.#isResting = this.#urgent === 0 && this.#silentMs === 0;
+    this.atMs = this.#nowMs() + Math.max(this.#lookMs, this.#isResting ? SILENCE_MS_DEFAULT : 0);
     this.#alarm.add(this);
   }
 

@@ -17,7 +17,7 @@ export const TRY_TIMEOUT_MS = 2_500;
  * A server that waits for its group still answers pings. One that does not is hanging, which is noticed within twice this time. By then the other
  * servers have a new leader, if the old one is the problem. A shorter time would mistake pauses of a busy machine for a hang.
  */
-const SILENCE_MS = 600;
+export const SILENCE_MS = 600;
 
 /**
  * The addresses of the Nuwa servers come from the configuration, so they form a Kuafu service with fixed instances. Kuafu fails over between them

@@ -9,7 +9,7 @@ import { systemRandom } from '../../base/random.ts';
 import { NuwaError, type NuwaSession } from '../contract.ts';
 import type { RequestId } from '../core/tree/command.ts';
 import { RequestWindow } from './request-window.ts';
-import { isOutage, type NuwaRpc, TRY_TIMEOUT_MS } from './rpc.ts';
+import { isOutage, type NuwaRpc, SILENCE_MS, TRY_TIMEOUT_MS } from './rpc.ts';
 
 /**
  * A session, and the loop that keeps it alive.
@@ -109,13 +109,15 @@ export class SessionKeeper implements NuwaSession {
     const { signal } = this.#stopping;
     const thirdMs = Math.floor(this.ttlMs / 3);
     const tryTimeoutMs = Math.min(TRY_TIMEOUT_MS, Math.ceil(thirdMs / 3));
+    // Its own time limit notices a hang sooner than pings would.
+    const patient = tryTimeoutMs <= SILENCE_MS;
     let unansweredSinceMs: number | undefined;
     for (;;) {
       await pause(unansweredSinceMs === undefined ? thirdMs : thirdMs / 10, signal);
       if (signal.aborted || this.#state === 'expired') return;
       const askedAtMs = this.#clock.monotonicMs();
       try {
-        await this.#rpc.keepAlive({ session: this.id }, { timeoutMs: thirdMs, tryTimeoutMs, signal });
+        await this.#rpc.keepAlive({ session: this.id }, { timeoutMs: thirdMs, tryTimeoutMs, patient, signal });
         this.#heardAtMs = askedAtMs;
         unansweredSinceMs = undefined;
         this.#become('live');

@@ -120,7 +120,8 @@ export class Watches {
         const timeoutMs = waitMs + MARGIN_MS;
         return await this.#rpc.poll(
           { path, recursive, afterRevision, waitMs },
-          { timeoutMs, tryTimeoutMs: waitMs + TRY_TIMEOUT_MS, signal: until },
+          // If the server hangs, the session's next keep-alive fails, and `move` is called.
+          { timeoutMs, tryTimeoutMs: waitMs + TRY_TIMEOUT_MS, patient: waitMs > 0, signal: until },
         );
       } catch (error) {
         if (until.aborted) return undefined;

@@ -3,12 +3,12 @@ import { systemClock } from '../../base/clock.ts';
 import { type Database, isDatabaseAway } from '../../base/database.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
-import { startLoop } from '../../base/loop.ts';
+import { type Loop, startLoop } from '../../base/loop.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { type Limit, OtsError } from '../contract.ts';
 import type { Machine } from '../machine.ts';
-import { placeText, type RdsPlace } from '../place-contract.ts';
+import { PLACE_PATH, placeText, type RdsPlace } from '../place-contract.ts';
 import { RequestLimits } from '../request-limits.ts';
 import type { TableArchive } from '../restore/archive.ts';
 import { ownArchive } from '../restore/own-archive.ts';
@@ -16,8 +16,9 @@ import { openItemsDatabase, openStore, type Store } from '../store/open-store.ts
 import { watchingFence } from './fence.ts';
 import { archiveOf, locate, readSetting } from './locate.ts';
 
-/** A front that meets the fence looks at once. */
+/** While the tables are in RDS, whose records can change too. A change of the setting, or a fence, makes a front look at once. */
 const LOOK_EVERY_MS = 2_000;
+const AT_HOME_LOOK_MS = 60_000;
 
 export interface PlaceParts {
   readonly cluster: string;
@@ -96,21 +97,27 @@ export async function followPlace(
 
   let turn = Promise.resolve();
   const look = (): Promise<void> => (turn = turn.catch(() => {}).then(follow));
-  const loop = startLoop({
+  const loop: Loop = startLoop({
     name: 'ots.follow_place',
     intervalMs: LOOK_EVERY_MS,
     firstMs: 0,
     isPassing,
     clock: systemClock,
     log,
-    round: look,
+    round: (): Promise<number> => look().then(() => (present === atHome ? AT_HOME_LOOK_MS : LOOK_EVERY_MS)),
   });
+  const stopping = new AbortController();
+  const watchSetting = async (): Promise<void> => {
+    for await (const _ of nuwa.follow(PLACE_PATH, { signal: stopping.signal })) loop.wake();
+  };
+  watchSetting().catch((error) => log.error({ error: messageOf(error) }, 'ots.setting_not_followed'));
   return {
     get present() {
       return present;
     },
     look,
     async stop() {
+      stopping.abort();
       await loop.stop();
       await turn.catch(() => {});
       await become(unavailable('the front is stopping'));

@@ -1,7 +1,7 @@
 import { systemClock } from '../../base/clock.ts';
 import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
-import { startLoop } from '../../base/loop.ts';
+import { startLoop, UNTIL_WOKEN_MS } from '../../base/loop.ts';
 import { ANSWERS_EVERY_MS, ANSWERS_PATH, ANSWERS_WANTED_PATH, type InstanceAnswers } from '../../dayu/answers-contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
@@ -9,7 +9,6 @@ import type { RecentAnswers } from '../core/recent-answers.ts';
 import { writeReport } from './write-report.ts';
 
 const KEPT_MS = 3_000;
-const IDLE_MS = 3_600_000;
 
 /** Tells the gates of rollouts in Nuwa how instances have answered. While no gate asks, it writes nothing. */
 export async function reportAnswers(
@@ -24,7 +23,7 @@ export async function reportAnswers(
       const report: InstanceAnswers[] = answers.of(application, performance.now());
       if (report.length > 0) await writeReport(nuwa, `${ANSWERS_PATH}/${application}/${router}`, report, KEPT_MS);
     }
-    return wanted.size > 0 ? ANSWERS_EVERY_MS : IDLE_MS;
+    return wanted.size > 0 ? ANSWERS_EVERY_MS : UNTIL_WOKEN_MS;
   };
   const loop = startLoop({ name: 'answers', intervalMs: ANSWERS_EVERY_MS, signal, clock: systemClock, log, round });
   const following = await keepFollowing(nuwa, ANSWERS_WANTED_PATH, {

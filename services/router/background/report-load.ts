@@ -1,7 +1,7 @@
 import { systemClock } from '../../base/clock.ts';
 import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
-import { startLoop } from '../../base/loop.ts';
+import { startLoop, UNTIL_WOKEN_MS } from '../../base/loop.ts';
 import { LOAD_PATH, type RouterLoad } from '../../dayu/scaling-contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Service, Services } from '../core/services.ts';
@@ -16,6 +16,8 @@ const RATE_MS_MIN = 1_000;
 export interface LoadReporter {
   /** Says at once that a request waits for the first instance of a service. */
   waits(service: Service): void;
+  /** Call this when other services may be scaled by their requests now. */
+  changed(): void;
   stop(): Promise<void>;
 }
 
@@ -23,7 +25,7 @@ export interface LoadReporter {
 export function reportLoad(nuwa: Pick<NuwaClient, 'set' | 'create'>, { services, log }: { services: Services; log: Logger }): LoadReporter {
   const path = `${LOAD_PATH}/${newId('router')}`;
   const seen = new Map<Service, { atMs: number; requests: number; perSecond: number; underWay: number }>();
-  const round = async (): Promise<void> => {
+  const round = async (): Promise<number> => {
     const load: RouterLoad = {};
     const nowMs = performance.now();
     for (const service of services.scaled()) {
@@ -34,13 +36,16 @@ export function reportLoad(nuwa: Pick<NuwaClient, 'set' | 'create'>, { services,
       seen.set(service, { ...last, ...next, underWay: open });
       load[application] = { ...load[application], [role]: { underWay: open, perSecond: seen.get(service)!.perSecond } };
     }
-    if (Object.keys(load).length > 0) await writeReport(nuwa, path, load, KEPT_MS);
+    if (Object.keys(load).length === 0) return UNTIL_WOKEN_MS;
+    await writeReport(nuwa, path, load, KEPT_MS);
+    return REPORT_EVERY_MS;
   };
   const loop = startLoop({ name: 'load', intervalMs: REPORT_EVERY_MS, clock: systemClock, log, round });
   return {
     waits(service) {
       if (service.isScaled && !seen.get(service)?.underWay) loop.wake();
     },
+    changed: loop.wake,
     stop: () => loop.stop(),
   };
 }

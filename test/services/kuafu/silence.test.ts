@@ -85,6 +85,35 @@ test('a client that is told to notices silence sooner, and stays away for a whil
   await server.close({ graceMs: 0 });
 });
 
+test.each([
+  { other: false, leastMs: 5_000, mostMs: 6_000 },
+  { other: true, leastMs: 900, mostMs: 1_600 },
+])('a patient call is checked only every 5 s, unless another call waits too: $other', async ({ other, leastMs, mostMs }) => {
+  const clock = new ManualClock();
+  const faults = new SeededFaults(seededRandom(1));
+  const network = new MemoryNetwork({ faults, clock });
+  const handlers = new EchoHandlers();
+  const implementations = [handlers.implementation()];
+  const server = await serve({ guard: 'none', address: 'mem://s', implementations, transports: { mem: network.transport('s') }, clock });
+  const client = createKuafuClient({ transports: { mem: network.transport('c') }, clock, silenceMs: 500 });
+  const echo = client.service(echoService, 'mem://s');
+  let ended: unknown;
+  echo.wait({ name: 'a' }, { timeoutMs: 60_000, patient: true }).catch((error) => (ended = error));
+  await handlers.untilWaiting(1);
+  faults.partition('c', 's');
+  if (other) echo.wait({ name: 'b' }, { timeoutMs: 60_000 }).catch(() => {});
+  let passedMs = 0;
+  for (; !ended && passedMs < 20_000; passedMs += 100) {
+    await turns(4);
+    clock.advance(100);
+  }
+  expect(ended).toMatchObject({ code: 'Unavailable', reason: expect.stringMatching(/silent/) });
+  expect(passedMs).toBeGreaterThan(leastMs);
+  expect(passedMs).toBeLessThan(mostMs);
+  await client.close();
+  await server.close({ graceMs: 0 });
+});
+
 test('deadlines follow the clock that was given', async () => {
   const clock = new ManualClock();
   const network = new MemoryNetwork({ clock });

@@ -102,6 +102,12 @@ test('all fronts follow a switch, and one that has not noticed it neither create
   await expect(use(null, true)).rejects.toThrow('the database shop has 1 table (carts)');
 });
 
+test('a front that gets no calls follows a switch too', async () => {
+  const atHome = two.present;
+  await use('shop');
+  await eventually(async () => expect(two.present).not.toBe(atHome));
+});
+
 test('a table that is being created stops a switch', async () => {
   let switched: Promise<unknown> | undefined;
   await parts.own.db.transaction(async (tx) => {

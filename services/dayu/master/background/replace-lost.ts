@@ -6,21 +6,22 @@ import type { MasterContext } from '../context.ts';
 import { applications } from '../ops/applications.ts';
 
 const LOOK_EVERY_MS = 1_000;
-/** For this long after a change of the nodes, each round looks at the applications. */
+/** For this long after a change of the nodes, it looks that often. */
 const UNSETTLED_MS = 4 * LOST_MS;
-const LOOK_AT_LEAST_MS = 60_000;
+const SETTLED_LOOK_MS = 60_000;
 
-/** Starts a rollout for each application that has lost instances with their node. If several masters do so, the first one wins. */
+/**
+ * Starts a rollout for each application that has lost instances with their node. If several masters do so, the first one wins. Wake it when a
+ * node comes or goes.
+ */
 export function replaceLost(context: MasterContext): Loop {
   const downSinceMs = new Map<string, number>();
   const seen = new Map<string, Seen>();
-  let last = { nodes: '', changedAtMs: 0, lookedAtMs: 0 };
-  const round = async (): Promise<void> => {
+  let last = { nodes: '', changedAtMs: 0 };
+  const round = async (): Promise<number> => {
     const up = (await context.nodes()).map(({ id }) => id).sort();
     const now = { nodes: up.join(), atMs: systemClock.nowMs() };
-    if (now.nodes !== last.nodes) last = { ...last, nodes: now.nodes, changedAtMs: now.atMs };
-    if (now.atMs - last.changedAtMs > UNSETTLED_MS && now.atMs - last.lookedAtMs < LOOK_AT_LEAST_MS) return;
-    last.lookedAtMs = now.atMs;
+    if (now.nodes !== last.nodes) last = { nodes: now.nodes, changedAtMs: now.atMs };
     const all = (await applications(context)).applications as Application[];
     for (const node of up) downSinceMs.delete(node);
     for (const { node } of all.flatMap(({ placements }) => placements))
@@ -36,6 +37,7 @@ export function replaceLost(context: MasterContext): Loop {
       const id = rolloutWorkflowId(name, `after-${(rollout?.runId ?? 'none').slice(-8)}`);
       await context.workflows.startRollout(id, replacement(application));
     }
+    return now.atMs - last.changedAtMs > UNSETTLED_MS ? SETTLED_LOOK_MS : LOOK_EVERY_MS;
   };
   return startLoop({ name: 'lost-instances', intervalMs: LOOK_EVERY_MS, clock: systemClock, log: context.log, round });
 }

@@ -18,12 +18,14 @@ import { ProcessorLoad } from '../processor-load.ts';
 import type { RouterLoads } from './follow-load.ts';
 
 const LOOK_EVERY_MS = 2_000;
+/** The master that is given a first rule is woken. The others find it after this time. */
+const WITHOUT_RULES_MS = 30_000;
 /** The pause after a change that failed or was refused. */
 const AGAIN_MS = 60_000;
 
 export function scaleByRule(context: MasterContext, loads: Pick<RouterLoads, 'of'>): Loop {
   const scalers = new Map<string, ApplicationScaler>();
-  const round = async (): Promise<void> => {
+  const round = async (): Promise<number> => {
     const rows = await context.db.select({ name: table.name }).from(table).where(isNotNull(table.scaling));
     const names = rows.map(({ name }) => name);
     for (const name of scalers.keys()) if (!names.includes(name)) scalers.delete(name);
@@ -34,6 +36,7 @@ export function scaleByRule(context: MasterContext, loads: Pick<RouterLoads, 'of
         await scaler.look(await describeApplication(context, name));
       }),
     );
+    return names.length > 0 ? LOOK_EVERY_MS : WITHOUT_RULES_MS;
   };
   return startLoop({ name: 'scaling', intervalMs: LOOK_EVERY_MS, clock: systemClock, log: context.log, round });
 }

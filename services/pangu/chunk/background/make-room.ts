@@ -11,18 +11,24 @@ const FREE_BYTES = 1024 * 1024 * 1024;
 /** Used instead for small disks: share of the disk. */
 const FREE_SHARE = 0.25;
 const LOOK_MS = 2_000;
+/** With more free space, the pause grows by as much, up to this. */
+const LOOK_MS_MAX = 30_000;
 
 /** When a disk is nearly full, deletes quarantined chunks before their time is over, oldest first. */
 export function startMakingRoom(context: { store: ChunkStore; random: RandomStore; clock: Clock; log: Logger }): Loop {
   return startLoop({ name: 'quarantine', intervalMs: LOOK_MS, ...context, round: () => makeRoom(context) });
 }
 
-export async function makeRoom({ store, random, log }: { store: ChunkStore; random: RandomStore; log: Logger }): Promise<void> {
+/** @returns the time until the next check */
+export async function makeRoom({ store, random, log }: { store: ChunkStore; random: RandomStore; log: Logger }): Promise<number> {
+  let pauseMs = LOOK_MS_MAX;
   for (const { directory, quarantine } of quarantinesOf(store, random)) {
     const { bavail, blocks, bsize } = await statfs(directory);
     const lackingBytes = Math.min(FREE_BYTES, blocks * bsize * FREE_SHARE) - bavail * bsize;
+    pauseMs = Math.min(pauseMs, LOOK_MS * Math.max(1, -lackingBytes / FREE_BYTES));
     if (lackingBytes <= 0) continue;
     const went = await quarantine.makeRoom(lackingBytes);
     log.warn({ directory, ...went }, 'quarantine.emptied-for-room');
   }
+  return pauseMs;
 }

@@ -33,3 +33,22 @@ test('a quiet group ends a session at its time, and replaces a leader that hangs
   group.signal(leader, 'SIGCONT');
   expect(states).not.toContain('expired');
 });
+
+test('an idle watcher leaves a server that hangs within seconds', async () => {
+  const group = await ProcessGroup.start(harness, 3);
+  const watcher = await harness.client(group.addresses);
+  // It is at one of them.
+  for (const [i, id] of group.ids.entries()) {
+    const writer = await harness.client(group.addresses.filter((_, other) => other !== i));
+    const { revision } = await writer.create(`/${id}`, bytes(''));
+    const told = watcher.watchOnce(`/${id}`, { afterRevision: revision });
+    await delay(QUIET_MS);
+    group.signal(id, 'SIGSTOP');
+    const frozenMs = performance.now();
+    await writer.set(`/${id}`, bytes('new'));
+    await told;
+    expect(performance.now() - frozenMs).toBeLessThan(4_500);
+    group.signal(id, 'SIGCONT');
+    await group.whole();
+  }
+});
