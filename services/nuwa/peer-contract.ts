@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { defineService, idempotentMethod, method } from '../kuafu/contract.ts';
+import { defineService, idempotentMethod, method, streamMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';
 import { NuwaError } from './contract.ts';
 
@@ -9,6 +9,12 @@ const bytes: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
 const between = { cluster: z.string(), from: z.string(), to: z.string() };
 
 const PEER = { operation: 'peer', on: wholeOf('nuwa') } as const;
+
+/** A stream takes messages of at most 4 MiB, so larger deliveries are cut. */
+export const PIECE_BYTES_MAX = 1024 * 1024;
+/** `more`: the next piece belongs to the same delivery. */
+const pieceSchema = z.object({ bytes, more: z.boolean(), voter: z.boolean() });
+export type Piece = z.infer<typeof pieceSchema>;
 
 /** Calls between the servers of a group. `messages` are encoded PeerMessages (core/member/types.ts, peer/codec.ts). */
 export const nuwaPeerService = defineService('nuwaPeer', {
@@ -20,6 +26,14 @@ export const nuwaPeerService = defineService('nuwaPeer', {
      */
     deliver: method({
       request: z.object({ ...between, address: z.string(), voter: z.boolean().optional(), messages: bytes }),
+      access: PEER,
+    }),
+    /** The same as many calls of `deliver`, without their replies. The receiver sends one message when it begins to read. Older servers lack it. */
+    pipe: streamMethod({
+      request: z.object({ ...between, address: z.string() }),
+      up: pieceSchema,
+      down: z.object({}),
+      response: z.object({}),
       access: PEER,
     }),
     /** Asks whether `from`, with this birth, may vote (core/founding.ts). */

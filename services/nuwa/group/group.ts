@@ -145,7 +145,7 @@ export class Group implements NuwaGroup {
     return this.#down ? undefined : this.#links?.peer(id);
   }
 
-  /** Whether the last call to that server succeeded. */
+  /** Whether the connection to that server works, as far as is known. */
   reaches(id: ServerId): boolean {
     return this.#links?.isUp(id) === true;
   }

@@ -5,6 +5,7 @@ import type { PeerMessage } from '../core/member/types.ts';
 import type { ServerId } from '../core/raft/types.ts';
 import type { nuwaPeerService } from '../peer-contract.ts';
 import { decodeMessages } from './codec.ts';
+import { readPipe } from './pipe.ts';
 
 /** Receives the calls of peers. */
 export interface PeerReceiver {
@@ -27,17 +28,33 @@ export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuw
   const assertTakesPart = (): void => {
     if (receiver.leaving.aborted) throw new KuafuError('Unavailable', `${receiver.id} no longer takes part`);
   };
+  const receive = (from: ServerId, address: string, messages: Uint8Array, voter: boolean): void => {
+    let decoded: PeerMessage[];
+    try {
+      decoded = decodeMessages(messages);
+    } catch (error) {
+      throw new KuafuError('InvalidRequest', `messages of ${from}: ${messageOf(error)}`);
+    }
+    receiver.receive(from, address, decoded, voter);
+  };
+  /** Resolves when the call has ended, or this server no longer takes part. */
+  const over = (signal: AbortSignal): Promise<void> =>
+    new Promise((resolve) => {
+      signal.addEventListener('abort', () => resolve(), { once: true });
+      receiver.leaving.addEventListener('abort', () => resolve(), { once: true, signal });
+    });
   return {
     async deliver({ cluster, from, to, address, messages, voter = false }) {
       assertMeant(cluster, to);
       assertTakesPart();
-      let decoded: PeerMessage[];
-      try {
-        decoded = decodeMessages(messages);
-      } catch (error) {
-        throw new KuafuError('InvalidRequest', `messages of ${from}: ${messageOf(error)}`);
-      }
-      receiver.receive(from, address, decoded, voter);
+      receive(from, address, messages, voter);
+      return {};
+    },
+
+    async pipe({ cluster, from, to, address }, context) {
+      assertMeant(cluster, to);
+      assertTakesPart();
+      await Promise.race([over(context.signal), readPipe(context, (messages, voter) => receive(from, address, messages, voter))]);
       return {};
     },
 
@@ -57,9 +74,7 @@ export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuw
     async attend({ cluster, to }, { signal }) {
       assertMeant(cluster, to);
       assertTakesPart();
-      await new Promise<void>((resolve) => {
-        for (const until of [signal, receiver.leaving]) until.addEventListener('abort', () => resolve(), { once: true });
-      });
+      await over(signal);
       return {};
     },
   };

@@ -7,6 +7,7 @@ import type { PeerMessage } from '../core/member/types.ts';
 import type { ServerId } from '../core/raft/types.ts';
 import { nuwaPeerService } from '../peer-contract.ts';
 import { encodeMessages, messageBytes } from './codec.ts';
+import { Pipe } from './pipe.ts';
 
 export interface LinkOptions {
   cluster: string;
@@ -36,10 +37,14 @@ const DELIVER_TIMEOUT_MS = 3_000;
 const ATTEND_TIMEOUT_MS = 600_000;
 /** Delay between attempts to reach a peer that is down. This is also the maximum delay until a restarted one is noticed. */
 const ATTEND_PAUSE_MS = 200;
+/** Delay until a pipe is tried again. An older peer may have been upgraded by then. */
+const PIPE_PAUSE_MS = 5_000;
 
 /**
  * The connection to one peer. The messages of one turn are sent in one call. Messages arrive in order, so that requests of a client are processed
  * in order. So when a call fails, the messages after it are dropped, and calls are sent one at a time until one succeeds.
+ *
+ * Once a call has succeeded, a pipe takes the place of the calls (pipe.ts). If it ends, calls are used again.
  *
  * There is always a pending call (`attend`) that the peer answers only when it stops. When this call ends, the peer is gone. Without it, this
  * would only be noticed after an election timeout.
@@ -55,6 +60,8 @@ export class Link {
   #deliveries = 0;
   /** Whether a call has succeeded since the last failure. */
   #up = false;
+  #pipe: Pipe | undefined;
+  #pipeAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: LinkOptions) {
     this.to = options.to;
@@ -77,7 +84,8 @@ export class Link {
   }
 
   flush(): void {
-    while (this.#waiting.length > 0 && this.#deliveries < (this.#up ? DELIVERIES_MAX : 1)) void this.#deliver(this.#takeWaiting());
+    while (this.#waiting.length > 0 && this.#deliveries < (this.#up && !this.#pipe ? DELIVERIES_MAX : 1))
+      void this.#deliver(this.#takeWaiting());
   }
 
   close(): void {
@@ -96,20 +104,45 @@ export class Link {
   }
 
   async #deliver(messages: PeerMessage[]): Promise<void> {
-    const { cluster, from, to, ownAddress, isVoter } = this.#options;
+    const [bytes, voter] = [encodeMessages(messages), this.#options.isVoter()];
+    const pipe = this.#pipe;
     this.#deliveries++;
-    try {
-      const request = { cluster, from, to, address: ownAddress, voter: isVoter(), messages: encodeMessages(messages) };
-      await this.#peer.deliver(request, { timeoutMs: DELIVER_TIMEOUT_MS });
-      this.#up = true;
-    } catch (error) {
-      this.#failed(error);
-    }
+    await (pipe ? pipe.send(bytes, voter).catch(() => this.#leave(pipe)) : this.#call(bytes, voter));
     this.#deliveries--;
     if (this.#waiting.length > 0) this.flush();
   }
 
+  async #call(messages: Uint8Array, voter: boolean): Promise<void> {
+    const { cluster, from, to, ownAddress: address, clock } = this.#options;
+    try {
+      await this.#peer.deliver({ cluster, from, to, address, voter, messages }, { timeoutMs: DELIVER_TIMEOUT_MS });
+    } catch (error) {
+      return this.#failed(error);
+    }
+    this.#up = true;
+    if (clock.monotonicMs() >= this.#pipeAtMs) void this.#usePipe();
+  }
+
+  async #usePipe(): Promise<void> {
+    const { cluster, from, to, ownAddress: address, clock } = this.#options;
+    this.#pipeAtMs = Number.POSITIVE_INFINITY;
+    const pipe = new Pipe(this.#peer, { cluster, from, to, address }, this.#closing.signal);
+    if (await pipe.opened) [this.#pipe, this.#up] = [pipe, true];
+    await pipe.ended;
+    this.#leave(pipe);
+    this.#pipeAtMs = clock.monotonicMs() + PIPE_PAUSE_MS;
+  }
+
+  /** A pipe also ends when a token does, so this does not mean that the peer is lost. */
+  #leave(pipe: Pipe): void {
+    if (this.#pipe !== pipe) return;
+    this.#pipe = undefined;
+    pipe.close();
+    this.#drop();
+  }
+
   #failed(error: unknown): void {
+    if (this.#pipe) this.#leave(this.#pipe);
     this.#drop();
     const wasUp = this.#up;
     this.#up = false;

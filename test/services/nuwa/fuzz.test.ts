@@ -125,7 +125,7 @@ describe(`a server (seed ${SEED})`, () => {
         (request: unknown, options: object) => Promise<unknown>
       >;
       // Removing the only server, or having it removed, is no nonsense.
-      for (const method of Object.keys(contract.methods).filter((name) => !['changeMembers', 'attend'].includes(name))) {
+      for (const method of Object.keys(contract.methods).filter((name) => !['changeMembers', 'attend', 'pipe'].includes(name))) {
         // Drawn one after the other, so that the seed says what they are; asked together, since each change waits for the disk.
         const requests = Array.from({ length: 120 }, () => (random.int(10) === 0 ? anything(random) : request(random)));
         const said = await Promise.all(

@@ -1,0 +1,53 @@
+/** Raft messages as a stream. A call costs about twice as much, because of its reply, its deadline and the check of its caller. */
+import { KuafuError, type ServiceClient, type StreamCall, type StreamContext } from '../../kuafu/contract.ts';
+import { type nuwaPeerService, PIECE_BYTES_MAX, type Piece } from '../peer-contract.ts';
+
+type Peer = ServiceClient<typeof nuwaPeerService>;
+type Opening = Parameters<Peer['pipe']>[0];
+
+/** More than the largest request of a client, which one delivery may hold. */
+const PIECES_MAX = 16;
+
+/** The sending side. */
+export class Pipe {
+  /** Whether the peer has begun to read. */
+  readonly opened: Promise<boolean>;
+  /** Resolves when the pipe has ended, for any reason. */
+  readonly ended: Promise<unknown>;
+  readonly #stream: StreamCall<Piece, object, object>;
+
+  constructor(peer: Peer, opening: Opening, signal: AbortSignal) {
+    this.#stream = peer.pipe(opening, { signal });
+    this.ended = this.#stream.reply.catch(() => {});
+    this.opened = this.#stream[Symbol.asyncIterator]()
+      .next()
+      .then(
+        ({ done }) => !done,
+        () => false,
+      );
+  }
+
+  /** One at a time. Resolves when there is room for more, not when the messages have arrived. */
+  async send(messages: Uint8Array, voter: boolean): Promise<void> {
+    for (let at = 0; at < messages.length; at += PIECE_BYTES_MAX) {
+      const end = at + PIECE_BYTES_MAX;
+      await this.#stream.send({ bytes: messages.subarray(at, end), more: end < messages.length, voter });
+    }
+  }
+
+  close(): void {
+    this.#stream.cancel();
+  }
+}
+
+/** The receiving side. Calls `take` for each delivery, until the sender ends the pipe. */
+export async function readPipe(context: StreamContext<Piece, object>, take: (messages: Uint8Array, voter: boolean) => void): Promise<void> {
+  await context.send({});
+  const pieces: Uint8Array[] = [];
+  for await (const { body } of context.incoming) {
+    if (pieces.push(body.bytes) > PIECES_MAX) throw new KuafuError('InvalidRequest', `a delivery has more than ${PIECES_MAX} pieces`);
+    if (body.more) continue;
+    take(pieces.length === 1 ? body.bytes : Buffer.concat(pieces), body.voter);
+    pieces.length = 0;
+  }
+}
