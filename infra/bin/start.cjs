@@ -27,14 +27,11 @@ module.exports = function start(directory, name) {
 };
 
 /**
- * The compiled functions depend on the roles of a process, and V8 rejects a cache that was made with other flags. So there is one cache for each
- * combination.
+ * V8 rejects a cache that was made with other flags, so there is one for each combination. Roles share that of the command: parsing the program
+ * and writing a cache costs a process 20 MB that it never gives back.
  */
 function kindOfProcess() {
-  const [verb, ...roles] = process.argv.slice(2);
-  const flag = roles.findIndex((role) => role.startsWith('-'));
-  const played = verb === 'run' ? roles.slice(0, flag === -1 ? undefined : flag) : [];
-  const kind = JSON.stringify([played, process.execArgv, process.env.NODE_OPTIONS ?? '']);
+  const kind = JSON.stringify([process.execArgv, process.env.NODE_OPTIONS ?? '']);
   return createHash('sha256').update(kind).digest('hex').slice(0, 12);
 }
 
