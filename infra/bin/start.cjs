@@ -1,7 +1,7 @@
 /**
  * Starts a compiled program (see compile.mjs). V8 compiles each function when it is first called, which takes half of the start time of programs
  * of this size. So the result is stored next to the program, and the next process loads it: `feitian --help` takes 0.41 s of CPU time instead of
- * 0.92 s, and a chunk server a third less. Node 22 can do this itself (`module.enableCompileCache`), Node 20 cannot.
+ * 0.92 s. Node 22 can do this itself (`module.enableCompileCache`), Node 20 cannot.
  */
 const { createHash } = require('node:crypto');
 const { readFileSync, renameSync, rmSync, writeFileSync } = require('node:fs');
