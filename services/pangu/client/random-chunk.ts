@@ -59,6 +59,7 @@ export class RandomChunkWriter {
   /** Failed replicas of the current version, and whether a retry is useless. */
   readonly #accused = new Map<string, { guilty: boolean }>();
   #ticketRefused = false;
+  #isProbing = false;
   /** Nodes with writes that are not synced, with the boot id of their machine. */
   readonly #unsynced = new Map<string, string>();
 
@@ -122,11 +123,14 @@ export class RandomChunkWriter {
    */
   async suspect(node: string): Promise<void> {
     const place = this.#place;
-    const replica = place?.replicas.find((each) => each.node === node);
-    if (!place || !replica || this.#mending || place.replicas.length <= Math.max(1, this.#owner.minReplicas)) return;
+    if (!place?.replicas.some((each) => each.node === node) || place.replicas.length <= Math.max(1, this.#owner.minReplicas)) return;
+    // Each chunk that drops the node tells all others again.
+    if (this.#mending || this.#isProbing) return;
+    this.#isProbing = true;
     const sound = await Promise.all(place.replicas.map((each) => this.#isSound(place, each)));
-    if (place.replicas.some((each, i) => sound[i] === (each === replica))) return;
-    if (this.#place !== place || this.#mending) return;
+    this.#isProbing = false;
+    const silent = place.replicas.filter((_, i) => !sound[i]);
+    if (silent.length !== 1 || silent[0]!.node !== node || this.#place !== place || this.#mending) return;
     this.#accuse(place, node, new Error(`${node} does not answer`));
     await this.#startMending(place, undefined);
   }

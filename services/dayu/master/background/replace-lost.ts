@@ -1,4 +1,5 @@
 import { systemClock } from '../../../base/clock.ts';
+import { isDatabaseAway } from '../../../base/database.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
 import { type Application, rolloutWorkflowId } from '../../contract.ts';
 import { LOST_MS, needsPlaces, replacement, type Seen } from '../../core/lost-instances.ts';
@@ -39,5 +40,12 @@ export function replaceLost(context: MasterContext): Loop {
     }
     return now.atMs - last.changedAtMs > UNSETTLED_MS ? SETTLED_LOOK_MS : LOOK_EVERY_MS;
   };
-  return startLoop({ name: 'lost-instances', intervalMs: LOOK_EVERY_MS, clock: systemClock, log: context.log, round });
+  return startLoop({
+    name: 'lost-instances',
+    intervalMs: LOOK_EVERY_MS,
+    clock: systemClock,
+    log: context.log,
+    isPassing: isDatabaseAway,
+    round,
+  });
 }
