@@ -23,7 +23,7 @@ export { render } from './pangu/figures.ts';
  * Object storage beside MinIO: `npm run bench -- oss [--only data,list]`. Both get the same requests from the same client, a program in Go that the peers' script
  * builds. MinIO writes each byte twice (2 + 2), Feitian three times. With `--conformance`, it runs a suite of S3 tests instead.
  *
- * To profile it: perf record -a -- npm run bench -- oss --only data --rounds 1; perf report --sort pid,sym
+ * To profile it: NODE_OPTIONS=--perf-basic-prof perf record -a -- npm run bench -- oss --only data --rounds 1; perf report --sort pid,sym
  */
 const PEERS_DIRECTORY = fileURLToPath(new URL('../../../shared/peers', import.meta.url));
 const CLIENT = join(process.env.PEERS_HOME ?? join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'peers'), 'bin', 's3bench');

@@ -37,7 +37,9 @@ export interface TestCluster {
 /** Its roles share processes, as with `feitian up --together`, which start in half the time: whoever kills or counts those of single roles says otherwise. */
 export async function openCluster(options: Partial<Parameters<typeof startCluster>[0]> = {}): Promise<TestCluster> {
   const dir = options.dir ?? (await mkdtemp(join(tmpdir(), 'feitian-test-')));
-  const cluster = await startCluster({ nuwaServers: 1, together: true, ...options, dir, attached: true });
+  // A cluster drops NODE_OPTIONS, but `perf` needs this one to name functions.
+  const env = process.env.NODE_OPTIONS === '--perf-basic-prof' ? { NODE_OPTIONS: process.env.NODE_OPTIONS } : {};
+  const cluster = await startCluster({ nuwaServers: 1, together: true, env, ...options, dir, attached: true });
   const { info } = cluster;
   const temporal = await connectClient(info.temporal);
   const member = await joinAsAdmin(info, 'test');

@@ -42,7 +42,7 @@ class TextBytes {
 const keyText = new TextBytes();
 const valueText = new TextBytes();
 
-const emit: Emit = Object.assign(
+export const emit: Emit = Object.assign(
   (key: Bytes, value?: Value): void => {
     if (typeof key !== 'string') return range(key, 0, key.length, value);
     const end = keyText.set(key);

@@ -1,3 +1,7 @@
+import { Console } from 'node:console';
+import { emit } from './emit.ts';
+import { GroupValues } from './group-values.ts';
+import { CutRecord } from './run-module.ts';
 import { forgetEarlierBytes, watchGlobals } from './shared-globals.ts';
 
 /** This runner must not run the attempt. Nothing of its program has run, and Tubo gives it to a new one. */
@@ -23,7 +27,7 @@ export class RunnerHistory {
   takeModule(kind: 'plain' | 'other'): void {
     if (kind === 'other' && this.isUsed) throw new NeedsNewRunner();
     if (kind === 'other') this.isSpent = true;
-    else this.#areGlobalsUnchanged ??= watchGlobals();
+    else this.#areGlobalsUnchanged ??= watchGlobals([emit, CutRecord, GroupValues, Console]);
     forgetEarlierBytes();
   }
 }

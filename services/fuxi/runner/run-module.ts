@@ -136,7 +136,7 @@ export async function runSource(program: SourceProgram, output: AttemptOutput, c
   await program.finish?.(emit, context);
 }
 
-class CutRecord implements InputRecord {
+export class CutRecord implements InputRecord {
   buffer: Uint8Array = NO_BYTES;
   start = 0;
   end = 0;

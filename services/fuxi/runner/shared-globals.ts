@@ -9,12 +9,25 @@ export const SHARED_GLOBALS = [
   ...['Buffer', 'ArrayBuffer', 'DataView', ...NUMBERS.map((name) => `${name}Array`)],
 ];
 
-/** Notes what the shared globals and all objects below them are now. @returns a function that says whether that still holds */
-export function watchGlobals(): () => boolean {
+/** Their prototypes have no global name. */
+const samples = (): object[] => [
+  ...[[], '', new Map(), new Set(), new URLSearchParams()].map((each) => each[Symbol.iterator]()),
+  ''.matchAll(/^/g),
+  function* () {},
+  async function* () {},
+  async () => {},
+];
+
+/**
+ * Notes what the shared globals, the objects in `given`, and all objects below them are now.
+ * @returns a function that says whether that still holds
+ */
+export function watchGlobals(given: readonly object[]): () => boolean {
   const all = globalThis as Record<string, unknown>;
   const objects = new Set<object>();
   const add = (value: unknown): unknown => Object(value) === value && objects.add(value as object);
   for (const name of SHARED_GLOBALS) add(all[name]);
+  for (const object of [...samples(), ...given]) add(object);
   for (const object of objects) partsOf(object).forEach(add);
   const look = (): unknown[] => [...SHARED_GLOBALS.map((name) => all[name]), ...[...objects].flatMap(partsOf)];
   const before = look();
@@ -28,8 +41,8 @@ export function watchGlobals(): () => boolean {
 function partsOf(object: object): unknown[] {
   const parts: unknown[] = [Object.getPrototypeOf(object), Object.isExtensible(object)];
   for (const key of Reflect.ownKeys(object)) {
-    const { value, get } = Object.getOwnPropertyDescriptor(object, key)!;
-    parts.push(key, get ?? value);
+    const { value, get, set } = Object.getOwnPropertyDescriptor(object, key)!;
+    parts.push(key, get ?? value, set);
   }
   return parts;
 }

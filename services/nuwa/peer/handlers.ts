@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { messageOf } from '../../base/errors.ts';
 import { KuafuError, type ServiceHandlers } from '../../kuafu/contract.ts';
 import type { Claim, ClaimAnswer } from '../core/founding.ts';
@@ -21,6 +22,8 @@ export interface PeerReceiver {
 }
 
 export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuwaPeerService> {
+  // Each peer has two calls that wait for it.
+  setMaxListeners(0, receiver.leaving);
   const assertMeant = (cluster: string, to: string): void => {
     if (cluster === receiver.cluster && to === receiver.id) return;
     throw new KuafuError('InvalidRequest', `this is ${receiver.id} of ${receiver.cluster}, not ${to} of ${cluster}`);
@@ -40,8 +43,11 @@ export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuw
   /** Resolves when the call has ended, or this server no longer takes part. */
   const over = (signal: AbortSignal): Promise<void> =>
     new Promise((resolve) => {
-      signal.addEventListener('abort', () => resolve(), { once: true });
-      receiver.leaving.addEventListener('abort', () => resolve(), { once: true, signal });
+      const end = (): void => {
+        receiver.leaving.removeEventListener('abort', end);
+        resolve();
+      };
+      for (const until of [signal, receiver.leaving]) until.addEventListener('abort', end, { once: true });
     });
   return {
     async deliver({ cluster, from, to, address, messages, voter = false }) {
