@@ -2,24 +2,17 @@
 import { execFile } from 'node:child_process';
 import { statfs } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
-import { type Loop, startLoop, UNTIL_WOKEN_MS } from '../../base/loop.ts';
-import type { Limited } from './watch-use.ts';
+import type { Loop } from '../../base/loop.ts';
+import { type Limited, watchRunning } from './watch-use.ts';
 
 const LOOK_MS = 1_000;
 /** The other programs and services of the node need some space. With less than twice as much, the node gets no new work (node-health.ts). */
 const FREE_MIB_MIN = 128;
 
-/** `directory`: of all containers. Wake it when the first container is created. */
+/** `directory`: of all containers. */
 export function watchDisk(directory: string, containers: () => Iterable<Limited>, log: Logger): Loop {
-  const round = async (): Promise<number> => {
-    const all = [...containers()];
-    await look(all.filter(({ pid }) => pid !== undefined));
-    return all.length === 0 ? UNTIL_WOKEN_MS : LOOK_MS;
-  };
   const look = async (running: readonly Limited[]): Promise<void> => {
-    if (running.length === 0) return;
     const { bavail, bsize } = await statfs(directory);
     if ((bavail * bsize) / 2 ** 20 >= FREE_MIB_MIN) return;
     const used = await Promise.all(running.map((container) => mibIn(container.directory)));
@@ -30,7 +23,7 @@ export function watchDisk(directory: string, containers: () => Iterable<Limited>
       `the disk of its node was almost full, and it used ${most} MiB, the most of all programs there`,
     );
   };
-  return startLoop({ name: 'disk-use', intervalMs: LOOK_MS, clock: systemClock, log, round });
+  return watchRunning(containers, { name: 'disk-use', intervalMs: LOOK_MS, log, look });
 }
 
 async function mibIn(directory: string): Promise<number> {

@@ -20,12 +20,22 @@ export interface Limited {
   stopFor(reason: string): Promise<void>;
 }
 
-/** Wake it when the first container is created. */
-export function watchUse(containers: () => Iterable<Limited>, log: Logger, processesMax = PROCESSES_MAX): Loop {
+/** Looks at the containers that have processes. Without any container it sleeps, so wake it when the first one is created. */
+export function watchRunning(
+  containers: () => Iterable<Limited>,
+  { look, ...options }: { name: string; intervalMs: number; log: Logger; look(running: readonly Limited[]): Promise<void> },
+): Loop {
   const round = async (): Promise<number> => {
     const all = [...containers()];
     const running = all.filter(({ pid }) => pid !== undefined);
-    if (running.length === 0) return all.length === 0 ? UNTIL_WOKEN_MS : LOOK_MS;
+    if (running.length > 0) await look(running);
+    return all.length === 0 ? UNTIL_WOKEN_MS : options.intervalMs;
+  };
+  return startLoop({ ...options, clock: systemClock, round });
+}
+
+export function watchUse(containers: () => Iterable<Limited>, log: Logger, processesMax = PROCESSES_MAX): Loop {
+  const look = async (running: readonly Limited[]): Promise<void> => {
     const processes = await runningProcesses();
     const ended: Promise<void>[] = [];
     for (const { pid, uid, memoryMiB, stopFor } of running) {
@@ -34,9 +44,8 @@ export function watchUse(containers: () => Iterable<Limited>, log: Logger, proce
       if (reason !== undefined) ended.push(stopFor(reason));
     }
     await Promise.all(ended);
-    return LOOK_MS;
   };
-  return startLoop({ name: 'use', intervalMs: LOOK_MS, clock: systemClock, log, round });
+  return watchRunning(containers, { name: 'use', intervalMs: LOOK_MS, log, look });
 }
 
 async function excess(processes: readonly RunningProcess[], memoryMiB: number): Promise<string | undefined> {

@@ -5,7 +5,7 @@ import { RANDOM_INDEXES_MAX, type RandomPlace } from '../../random-contract.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { beginRandomCopy, countRandomCopy } from '../random/random-copy.ts';
 import { findRandomChunk, keepReplicas, placeOf } from '../random/random-replicas.ts';
-import { deadNodes } from '../replicas/dead-nodes.ts';
+import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 
 export async function randomMend(context: MasterContext, { file, target, ...wish }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
   const row = await findRandomChunk(context.db, wish.chunk);
@@ -24,10 +24,11 @@ export async function randomMend(context: MasterContext, { file, target, ...wish
  * Replicas on draining or dead servers do not count. There cannot be more replicas than servers. Returns a limited number of chunks, those with
  * the fewest replicas first; the caller asks again after it has repaired them.
  */
-export async function randomShort({ db, chunkServers }: MasterContext, { file }: { file: string }): Promise<{ indexes: number[] }> {
+export async function randomShort(context: MasterContext, { file }: { file: string }): Promise<{ indexes: number[] }> {
+  const { db, chunkServers } = context;
   const servers = chunkServers.list();
   const possible = servers.filter(({ draining }) => !draining).length;
-  const dead = (await deadNodes(db)).filter((node) => !chunkServers.get(node));
+  const dead = await stillDeadNodes(context);
   const leaving = JSON.stringify([...dead, ...servers.filter(({ draining }) => draining).map(({ id }) => id)]);
   const short = await rows<{ index: number }>(
     db,

@@ -7,7 +7,7 @@ import type { CopyOutcome } from '../../master-contract.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
-import { deadNodes } from '../replicas/dead-nodes.ts';
+import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 import { askVersion, findRandomChunk, keepReplicas, type RandomRow, retire, tellVersion } from './random-replicas.ts';
 
 /**
@@ -70,8 +70,8 @@ export async function countRandomCopy(
 }
 
 /** Nodes whose replicas count, because they are not dead. */
-async function counted({ db, chunkServers }: MasterContext, { nodes }: RandomRow): Promise<string[]> {
-  const dead = (await deadNodes(db)).filter((node) => chunkServers.get(node) === undefined);
+async function counted(context: MasterContext, { nodes }: RandomRow): Promise<string[]> {
+  const dead = await stillDeadNodes(context);
   return nodes.filter((node) => !dead.includes(node));
 }
 

@@ -1,9 +1,15 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
+import type { MasterContext } from '../context.ts';
 
 /** Nodes that have been missing for so long that their replicas no longer count. */
 export const DEAD = sql`(select id from pangu.nodes where dead_at is not null)`;
 
 export async function deadNodes(db: Queryable): Promise<string[]> {
   return (await rows<{ id: string }>(db, sql`select id from pangu.nodes where dead_at is not null order by id`)).map(({ id }) => id);
+}
+
+/** A node that is back counts at once, also before the tables know. */
+export async function stillDeadNodes({ db, chunkServers }: MasterContext): Promise<string[]> {
+  return (await deadNodes(db)).filter((node) => chunkServers.get(node) === undefined);
 }
