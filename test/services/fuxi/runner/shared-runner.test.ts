@@ -107,13 +107,16 @@ describe('a runner is not shared', () => {
     ['Math.random = () => 4;', 'Math.random() < 1', 'true'],
     ['Object.freeze(Array.prototype);', 'Object.isFrozen(Array.prototype)', 'false'],
     ['atob = null;', 'typeof atob', 'function'],
-    ['emit.seen = 1;', 'emit.seen', 'undefined'],
-    ['emit.range.seen = 1;', 'emit.range.seen', 'undefined'],
     ['Object.getPrototypeOf([].values()).seen = 1;', '[].values().seen', 'undefined'],
     ['Object.getPrototypeOf(async () => {}).seen = 1;', '(async () => {}).seen', 'undefined'],
     ['Object.getPrototypeOf(console).seen = 1;', 'console.seen', 'undefined'],
   ])('after %s', async (change, look, usual) => {
-    const [first, next] = [await run(`export const main = { run(emit) { ${change} } };`), await run(emitting(look))];
+    const [first, next] = [await run(emitting('1', change)), await run(emitting(look))];
     expect([next.output, next.pid === first.pid]).toEqual([usual, false]);
+  });
+
+  test.each(['emit.seen', 'emit.range.seen'])('after a module has set %s', async (place) => {
+    const [first, next] = [await run(emitting(`${place} = 1`)), await run(emitting(place))];
+    expect([next.output, next.pid === first.pid]).toEqual(['undefined', false]);
   });
 });
