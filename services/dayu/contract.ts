@@ -84,6 +84,9 @@ const milliseconds = (defaultMs: number) => z.int().min(1).max(3_600_000).defaul
 export const healthPath = z.string().regex(/^(none|\/[!-~]*)$/, 'must be a path such as /healthz, or "none"');
 const httpSchema = z.strictObject({ port: z.string(), path: z.string().startsWith('/').default('/') });
 
+/** With this header in its answer to a health check, an instance that has `killAfterMs` asks for a longer time, until its next answer. */
+export const KILL_AFTER_HEADER = 'feitian-kill-after-ms';
+
 /** The health check of an instance. At most one of `http`, `tcp` and `command`. Without any, an instance is healthy while it is running. */
 export const healthSchema = z.strictObject({
   /** Sends a GET request. Status 200 to 299 is healthy. `port` is the name of one of the role's ports. */

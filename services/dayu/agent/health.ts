@@ -1,17 +1,19 @@
 /** Checks the health of an instance. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { get, type RequestOptions } from 'node:http';
+import { get, type IncomingMessage, type RequestOptions } from 'node:http';
 import { connect } from 'node:net';
 import { messageOf } from '../../base/errors.ts';
 import { sendSignal } from '../../base/process.ts';
-import type { RoleDescriptor } from '../contract.ts';
+import { KILL_AFTER_HEADER, type RoleDescriptor } from '../contract.ts';
 
 export interface HealthContext {
   ports: Readonly<Record<string, number>>;
   cwd: string;
   /** The environment of the instance. Only checks by command need it. */
   env(): Promise<Record<string, string>>;
+  /** Is set to the KILL_AFTER_HEADER of each HTTP answer; 0 without one. */
+  killAfterMs?: number;
 }
 
 const HOST = '127.0.0.1';
@@ -26,7 +28,7 @@ export async function checkHealth(
   const late = AbortSignal.timeout(timeoutMs);
   const signal = AbortSignal.any([giveUp, late]);
   try {
-    if (http) return await checkHttp(context.ports[http.port]!, http.path, signal);
+    if (http) return await checkHttp(http, context, signal);
     if (tcp) return await checkTcp(context.ports[tcp.port]!, signal);
     if (command) return await checkCommand(command, context, signal);
     return undefined;
@@ -35,17 +37,26 @@ export async function checkHealth(
   }
 }
 
-async function checkHttp(port: number, path: string, signal: AbortSignal): Promise<string | undefined> {
-  const status = await statusOf({ port, path, signal });
+async function checkHttp(
+  { port, path }: { port: string; path: string },
+  context: HealthContext,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { statusCode: status = 0, headers } = await ask({ port: context.ports[port]!, path, signal });
+  context.killAfterMs = Number(headers[KILL_AFTER_HEADER]) || 0;
   return status >= 200 && status <= 299 ? undefined : `GET ${path} answered ${status}`;
 }
 
+type Request = Pick<RequestOptions, 'port' | 'path' | 'headers' | 'signal'>;
+
+export const statusOf = async (options: Request): Promise<number> => (await ask(options)).statusCode!;
+
 /** Uses a new connection each time, so that a hanging server is noticed and no connection stays open. */
-export function statusOf(options: Pick<RequestOptions, 'port' | 'path' | 'headers' | 'signal'>): Promise<number> {
+function ask(options: Request): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const request = get({ ...options, host: HOST, agent: false }, (response) => {
       response.on('error', reject).resume();
-      resolve(response.statusCode!);
+      resolve(response);
     });
     request.on('error', reject);
   });

@@ -395,7 +395,7 @@ export class RoleInstance {
   async #check(life: Life, giveUp: AbortSignal): Promise<string | undefined> {
     const { health, primary } = this.descriptor;
     const cwd = this.#services.places.release(this.deployment.release.digest);
-    const context = { ports: this.#record.ports, cwd, env: () => this.#environment() };
+    const context = { ports: this.#record.ports, cwd, env: () => this.#environment(), killAfterMs: 0 };
     const asked = health.http ?? health.tcp ?? health.command;
     let wellAtMs = this.state === 'healthy' ? performance.now() : undefined;
     for (let first = true; !giveUp.aborted; first = false) {
@@ -411,10 +411,11 @@ export class RoleInstance {
       if (giveUp.aborted) return;
       this.#step(why === undefined ? { kind: 'well' } : { kind: 'ill', why });
       if (!asked && !primary) return;
+      const killAfterMs = Math.max(health.killAfterMs ?? Number.POSITIVE_INFINITY, context.killAfterMs);
       if (why === undefined) wellAtMs = performance.now();
-      else if (wellAtMs !== undefined && performance.now() - wellAtMs > (health.killAfterMs ?? Number.POSITIVE_INFINITY)) {
+      else if (wellAtMs !== undefined && performance.now() - wellAtMs > killAfterMs) {
         await life.signal('SIGKILL');
-        return `was killed, because it passed no health check for ${health.killAfterMs} ms: ${why}`;
+        return `was killed, because it passed no health check for ${killAfterMs} ms: ${why}`;
       }
     }
   }

@@ -270,6 +270,16 @@ describe('an instance', () => {
     await expect.poll(async () => (await node.entry())?.pid ?? instance!.pid).not.toBe(instance!.pid);
   });
 
+  test('that hangs is killed later if its last answer asks for that', async () => {
+    const server = `require('http').createServer((_, response) => response.setHeader('feitian-kill-after-ms', 2000).end()).listen(process.env.PORT_HTTP)`;
+    const health = { http: { port: 'http' }, intervalMs: 50, timeoutMs: 500, killAfterMs: 1 };
+    const [instance] = await node.deploy(await node.version('6.2.0', { role: { command: ['node', '-e', server], health } }));
+    const stoppedAtMs = performance.now();
+    process.kill(instance!.pid!, 'SIGSTOP');
+    await expect.poll(() => alive(instance!.pid!)).toBe(false);
+    expect(performance.now() - stoppedAtMs).toBeGreaterThan(1_200);
+  });
+
   test('that does not end when asked to is killed after its grace, with all that it started', async () => {
     const file = join(node.directory, 'child');
     const stubborn = `trap '' TERM; sleep 1000 & echo $! >${file}; trap '' TERM; while :; do wait; done`;
