@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import postgres from 'postgres';
 import { backoffMs } from '../../services/base/backoff.ts';
+import { SHARED_MEMORY_SETTINGS } from '../../services/base/postgres-memory.ts';
 import { systemRandom } from '../../services/base/random.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
@@ -21,6 +22,7 @@ const SETTINGS: Record<string, string> = {
   listen_addresses: '127.0.0.1',
   unix_socket_directories: '',
   shared_buffers: '64MB',
+  ...SHARED_MEMORY_SETTINGS,
   max_connections: '200',
   max_wal_size: '512MB',
   checkpoint_timeout: '15min',

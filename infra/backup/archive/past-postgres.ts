@@ -7,6 +7,7 @@ import { drizzle } from 'drizzle-orm/postgres-js';
 import postgres from 'postgres';
 import { ArchiveError } from '../../../services/archive/contract.ts';
 import type { OpenDatabase } from '../../../services/base/database.ts';
+import { SHARED_MEMORY_SETTINGS } from '../../../services/base/postgres-memory.ts';
 import { lastLines, type UserIds } from '../../../services/base/run-program.ts';
 import { postgresEnvironment } from '../../cluster/postgres.ts';
 
@@ -29,6 +30,7 @@ const SETTINGS = {
   listen_addresses: '',
   port: String(PORT),
   shared_buffers: '32MB',
+  ...SHARED_MEMORY_SETTINGS,
   max_wal_size: '256MB',
   fsync: 'off',
   autovacuum: 'off',

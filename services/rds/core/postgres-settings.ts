@@ -1,4 +1,5 @@
 /** The settings of Postgres for a database, and who may connect. */
+import { SHARED_MEMORY_SETTINGS } from '../../base/postgres-memory.ts';
 import { ADMIN, type Database } from '../contract.ts';
 import type { DiskLevel } from '../keeper-contract.ts';
 
@@ -13,6 +14,7 @@ const megabytes = (mib: number): string => `${Math.floor(mib)}MB`;
 export function settingsOf({ memoryMiB, diskBytes, parameters }: Pick<Database, 'memoryMiB' | 'diskBytes' | 'parameters'>): Settings {
   const diskMiB = diskBytes / MIB;
   return {
+    ...SHARED_MEMORY_SETTINGS,
     max_connections: '100',
     shared_buffers: megabytes(memoryMiB / 4),
     effective_cache_size: megabytes((3 * memoryMiB) / 4),
