@@ -6,10 +6,14 @@ export const KEEPER_ROLE = 'postgres';
 export const ROUTES = { port: 'primary', readPort: 'reader' } as const;
 
 /**
- * Whatever hangs for this long is killed: Postgres, Patroni, the disk or the keeper. It is less than the 20 s of Patroni's lock, so the primary has ended
- * before another one begins.
+ * With several instances, whatever hangs for this long is killed: Postgres, Patroni, the disk or the keeper. It is less than the 20 s of Patroni's lock, so the
+ * primary has ended before another one begins.
  */
 export const SILENT_MS_MAX = 15_000;
+/** The only instance is killed when it has stayed silent for this much longer without being busy. Nobody waits to take over, and a restart has a price. */
+export const STALLED_MS_MAX = 45_000;
+/** The keeper of the only instance is killed after this time. An overloaded node still runs it more often, and one that hangs loses the routes of its database. */
+export const LONE_KEEPER_SILENT_MS_MAX = 120_000;
 /** The time for the last checkpoint. Afterwards Postgres is killed, and recovers at its next start. */
 export const STOP_MS_MAX = 60_000;
 

@@ -8,9 +8,12 @@ const PROGRAMS = /^(postgres|postmaster|pg_\w+|initdb)\n$/;
  * Kills every process of Postgres that works in the directory, also frozen ones and those of an earlier keeper. On Linux it reads only /proc, and waits for no
  * thread, so that it works while the disk hangs. A process that hangs in the kernel ends before it does anything else.
  */
-export function killPostgres({ real, sockets }: Pick<Home, 'real' | 'sockets'>): void {
-  for (const pid of process.platform === 'linux' ? workingIn([real, sockets]) : fromPidFiles(real)) sendSignal(pid, 'SIGKILL');
+export function killPostgres(home: Pick<Home, 'real' | 'sockets'>): void {
+  for (const pid of postgresProcesses(home)) sendSignal(pid, 'SIGKILL');
 }
+
+export const postgresProcesses = ({ real, sockets }: Pick<Home, 'real' | 'sockets'>): number[] =>
+  process.platform === 'linux' ? workingIn([real, sockets]) : fromPidFiles(real);
 
 function workingIn(directories: readonly string[]): number[] {
   const isThere = (pid: string): boolean => {

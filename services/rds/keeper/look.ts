@@ -12,6 +12,8 @@ export interface Look extends Required<Pick<DatabaseInstance, 'standbys' | 'need
   replies: string | null;
   logicalSlots: number;
   transactions: number;
+  /** Changes when a database is created or dropped. */
+  databases: string;
 }
 
 export function lookAt(socket: Socket): Promise<Look> {
@@ -32,6 +34,7 @@ export function lookAt(socket: Socket): Promise<Look> {
         'max', current_setting('max_connections')::int),
       'lostSlots', (select coalesce(json_agg(slot_name), '[]') from pg_replication_slots where slot_type = 'logical' and wal_status = 'lost'),
       'logicalSlots', (select count(*) from pg_replication_slots where slot_type = 'logical'),
+      'databases', (select string_agg(oid::text, ',' order by oid) from pg_database),
       'transactions', (select sum(xact_commit + xact_rollback) from pg_stat_database where datname <> 'postgres')
     )::text as look`;
     return JSON.parse(row!.look) as Look;

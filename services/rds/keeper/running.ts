@@ -12,7 +12,7 @@ import { ADMIN, type Database } from '../contract.ts';
 import { LAG_BYTES_MAX } from '../core/goals.ts';
 import { isIsolated, noteReplies, type Replies } from '../core/isolation.ts';
 import { accessRules, REPLICATOR, refusesWrites, settingsOf, settingsText } from '../core/postgres-settings.ts';
-import { ROUTES, SILENT_MS_MAX, STOP_MS_MAX } from '../core/service.ts';
+import { ROUTES, STOP_MS_MAX } from '../core/service.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
 import { type BackupsOptions, InstanceBackups, REQUESTS } from './backups.ts';
@@ -26,7 +26,10 @@ import { type Look, lookAt } from './look.ts';
 import { startPatroni } from './patroni.ts';
 import { startPlain } from './plain.ts';
 import { startPooler } from './pooler.ts';
+import { watchActivity } from './postgres-activity.ts';
+import { stateOf } from './postmaster-file.ts';
 import { RULES_FILE } from './private-postgres.ts';
+import { keepReadersGranted } from './readers.ts';
 import type { InstanceRoutes } from './routes.ts';
 import { applyUsers } from './users.ts';
 import { Watchdog } from './watchdog.ts';
@@ -63,7 +66,7 @@ export class RunningInstance {
   /** Undefined while Postgres accepts no connections. */
   look: Look | undefined;
   readonly #options: RunningOptions;
-  readonly #watchdog = new Watchdog<'Postgres' | 'Patroni' | 'the disk'>();
+  readonly #watchdog: Watchdog;
   readonly #disk = new DiskUse();
   readonly #isolated = new AbortController();
   #replies: Replies | undefined;
@@ -82,6 +85,11 @@ export class RunningInstance {
     this.#options = options;
     const { home, ports } = options.surroundings;
     this.socket = { sockets: home.sockets, port: ports.postgres };
+    this.#watchdog = new Watchdog({
+      isAlone: () => options.database().nodes.length === 1,
+      isBusy: watchActivity(home),
+      claimsReady: async () => /^(ready|standby)$/.test((await stateOf(home.at(options.database().version)))?.state ?? ''),
+    });
     this.backups = new InstanceBackups({ ...options, socket: this.socket, bin: options.build.bin });
   }
 
@@ -91,7 +99,8 @@ export class RunningInstance {
 
   get status(): Omit<DatabaseInstance, 'node'> {
     const { look, backups } = this;
-    const known = { revision: this.#applied.revision, version: this.#options.build.version, disk: this.#disk.now, problem: this.#problem };
+    const problem = this.#watchdog.problem ?? this.#problem;
+    const known = { revision: this.#applied.revision, version: this.#options.build.version, disk: this.#disk.now, problem };
     if (!look || (!look.isStandby && !this.#isPrimary)) return { ...known, state: this.#view.isCopying ? 'copying' : 'starting' };
     const { connections, lostSlots } = look;
     const running = { ...known, connections, needsRestart: look.needsRestart || this.#view.needsRestart };
@@ -143,12 +152,12 @@ export class RunningInstance {
       const engine = (this.engine = await (database().isReplicated ? startPatroni : startPlain)(surroundings, database(), build.bin));
       pooler = pool ? await startPooler(surroundings, database()) : undefined;
       this.#startLoops(engine, over.signal);
-      const silent = this.#watchdog.untilSilent(AbortSignal.any([signal, over.signal]));
+      const unhealthy = this.#watchdog.untilFailed(AbortSignal.any([signal, over.signal]));
       const failure = await Promise.race([
         engine.ended,
         once(this.#isolated.signal, 'abort').then(() => new GaveUp('it could not reach its standbys')),
         ...(pooler ? [pooler.ended.then(() => pooler!.failure('PgBouncer has ended'))] : []),
-        silent.then((part) => part && new GaveUp(`${part} did not answer for ${SILENT_MS_MAX / 1_000} s`)),
+        unhealthy.then((why) => why && new GaveUp(why)),
       ]);
       if (failure) throw failure;
       over.abort();
@@ -181,13 +190,7 @@ export class RunningInstance {
     const nextMs = (): number => LOOK_EVERY_MS[this.#isPrimary || this.look?.isStreaming ? 'running' : 'waiting'];
     const applying = every('apply', LOOK_EVERY_MS.running, (): Promise<void> => this.#apply(engine, signal));
     every('look', LOOK_EVERY_MS.running, async (): Promise<number> => {
-      const [look, view] = await Promise.all([
-        // A refusal is a sign of life too.
-        lookAt(this.socket)
-          .catch(() => undefined)
-          .finally(() => this.#watchdog.heard('Postgres')),
-        engine.look().catch(() => undefined),
-      ]);
+      const [look, view] = await Promise.all([this.#watchdog.watch(lookAt(this.socket)), engine.look().catch(() => undefined)]);
       if (signal.aborted) return nextMs();
       if (view) this.#watchdog.heard('Patroni');
       [this.look, this.#view] = [look, view ?? this.#view];
@@ -198,6 +201,10 @@ export class RunningInstance {
       this.#route();
       applying.wake();
       return nextMs();
+    });
+    const grant = keepReadersGranted(this.socket);
+    every('readers', LOOK_EVERY_MS.running, async (): Promise<void> => {
+      if (this.#isPrimary && this.#applied.revision === database().revision) await grant(database(), this.look!.databases);
     });
     every('disk', LOOK_EVERY_MS.running, () => this.#disk.measure(home, database().version, database().diskBytes));
     // Without standbys, nobody could do better.

@@ -1,4 +1,5 @@
 /** The process of a keeper. Dayu starts it, and gives it its volume and its ports. */
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
@@ -7,9 +8,11 @@ import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
 import { reachableHost } from '../../base/reachable-host.ts';
 import type { RoleConfig, RunningRole } from '../../base/role.ts';
+import { KILL_AFTER_HEADER } from '../../dayu/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import { RdsError } from '../contract.ts';
 import type { LogEvent } from '../core/log-reader.ts';
+import { LONE_KEEPER_SILENT_MS_MAX } from '../core/service.ts';
 import { KEEPER_SERVICE, keeperName } from '../keeper-contract.ts';
 import { Keepers } from '../keepers.ts';
 import { readKey } from '../passwords.ts';
@@ -89,7 +92,12 @@ export async function startKeeper(config: RoleConfig, { name, id, env, programs,
         implementations: [keeperCalls(keeper, surroundings)],
         async begin() {
           // Dayu's agent asks here, and kills a keeper that hangs.
-          const health = createServer((_request, response) => response.end());
+          const health = createServer((_request, response) => {
+            // Postgres can't start without this directory, and the next keeper makes a new one.
+            if (!existsSync(home.sockets)) response.statusCode = 500;
+            else if (keeper.database.nodes.length === 1) response.setHeader(KILL_AFTER_HEADER, LONE_KEEPER_SILENT_MS_MAX);
+            response.end();
+          });
           await listenAt(health, `127.0.0.1:${env.PORT_KEEPER}`);
           return { over: Promise.race([unfollowed, home.lost.then(() => 'the guard of Postgres was killed')]) };
         },

@@ -3,6 +3,7 @@ import { ADMIN, type Database } from '../contract.ts';
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf, verifierOf } from '../passwords.ts';
 import { inEachDatabase, quoteName, type Socket, type Sql, withSql } from './connect.ts';
+import { grantToReaders, READERS, readersOf } from './readers.ts';
 
 /** How the comment on each role of the record begins. So the keeper knows what to change and to remove. */
 const MARK = 'feitian rds user: ';
@@ -14,8 +15,10 @@ export async function applyUsers(socket: Socket, database: Database, key: string
     [REPLICATOR, 'standby'],
     ...Object.entries(database.users).map(([name, { access }]) => [name, access] as const),
   ]);
+  const readers = readersOf(database);
   const removed = await withSql(socket, async (sql) => {
     const roles = await sql`select rolname as name, rolpassword as verifier, shobj_description(oid, 'pg_authid') as mark from pg_authid`;
+    if (!roles.some(({ name }) => name === READERS)) await sql.unsafe(`create role ${READERS}`);
     for (const [name, access] of wanted) {
       const found = roles.find((role) => role.name === name);
       if (found && !found.mark?.startsWith(MARK) && access !== 'admin' && access !== 'owner')
@@ -25,7 +28,8 @@ export async function applyUsers(socket: Socket, database: Database, key: string
       const statements = [
         ...(found ? [] : [`create role ${user}`]),
         ...(found?.verifier === verifier ? [] : [`alter role ${user} password '${verifier}'`]),
-        ...(found?.mark === mark ? [] : [...rightsOf(access, user, owner, !found), `comment on role ${user} is '${mark}'`]),
+        ...(found?.mark?.startsWith(`${MARK}read `) && access !== 'read' ? [`alter role ${user} nobypassrls`] : []),
+        ...(found?.mark === mark ? [] : [...rightsOf(access, user, owner), `comment on role ${user} is '${mark}'`]),
       ];
       // Several statements in one text are one transaction.
       if (statements.length > 0) await sql.unsafe(statements.join('; '));
@@ -35,18 +39,31 @@ export async function applyUsers(socket: Socket, database: Database, key: string
     return roles.filter(({ name, mark }) => mark?.startsWith(MARK) && !wanted.has(name)).map(({ name }) => name as string);
   });
   for (const name of removed) await removeUser(socket, name, owner);
+  if (readers.length === 0) return;
+  await grantToReaders(socket, database);
+  await withSql(socket, (sql) => convertReaders(sql, readers, owner));
+}
+
+/** Earlier versions made readers members of `pg_read_all_data`. */
+async function convertReaders(sql: Sql, readers: readonly string[], owner: string): Promise<void> {
+  const members = await sql`select pg_get_userbyid(member) as name from pg_auth_members where roleid = 'pg_read_all_data'::regrole`;
+  for (const name of readers.filter((reader) => members.some((member) => member.name === reader))) {
+    await sql.unsafe(rightsOf('read', quoteName(name), owner).join('; '));
+    await endSessions(sql, name);
+  }
 }
 
 /** Whoever may write acts as the owner, so that all tables belong to one role. */
-function rightsOf(access: string, user: string, owner: string, isNew: boolean): string[] {
+function rightsOf(access: string, user: string, owner: string): string[] {
   if (access === 'admin') return [];
   if (access === 'standby') return [`alter role ${user} login replication`];
   if (access === 'owner') return [`alter role ${user} login createdb`];
-  const [granted, revoked] = access === 'read' ? ['pg_read_all_data', owner] : [owner, 'pg_read_all_data'];
+  const [granted, revoked] = access === 'read' ? [READERS, owner] : [owner, READERS];
   return [
     `alter role ${user} login ${access === 'replication' ? 'replication' : 'noreplication'}`,
+    ...(access === 'read' ? [`alter role ${user} bypassrls`] : []),
     `grant ${granted} to ${user}`,
-    ...(isNew ? [] : [`revoke ${revoked} from ${user}`]),
+    `revoke ${revoked}, pg_read_all_data from ${user}`,
     // Only the user's own role has the right to replicate.
     `alter role ${user} ${access === 'write' ? `set role ${owner}` : 'reset role'}`,
   ];

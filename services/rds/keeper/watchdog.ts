@@ -1,26 +1,106 @@
+/**
+ * Decides when an instance is killed and started again. Postgres is healthy only while a new connection answers a query.
+ *
+ * An instance that is silent is killed at once if there are others, so that one of them can take over. The only instance gains nothing from a restart while it is
+ * overloaded or waits for its disk: it would lose its connections and caches, and then face the same load during crash recovery.
+ *
+ * The watchdog counts its own ticks, so a pause of the whole machine blames nobody.
+ */
+import { messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
-import { SILENT_MS_MAX } from '../core/service.ts';
+import { SILENT_MS_MAX, STALLED_MS_MAX } from '../core/service.ts';
 
-const TICK_MS = 500;
+export const TICK_MS = 500;
+/** Shorter failures, such as those of a restart, are not reported. */
+const REPORT_AFTER_MS = 5_000;
 
-/** Notices a part that has given no sign of life for SILENT_MS_MAX. It counts its own ticks, so a pause of the whole machine blames nobody. */
-export class Watchdog<Part extends string> {
+/** A timeout, and a socket whose backlog is full. */
+const NO_ANSWER = /^(CONNECT_TIMEOUT|EAGAIN)$/;
+/** Postgres is starting, stopping or recovering. */
+const IN_TRANSITION = /^(57P0[123]|ENOENT|ECONNREFUSED|ECONNRESET|EPIPE|CONNECTION_(CLOSED|ENDED|DESTROYED))$/;
+/** SQLSTATE class 53: no connection slot, memory or disk space is left. */
+const OUT_OF_RESOURCES = /^53/;
+
+type Part = 'Postgres' | 'Patroni' | 'the disk';
+
+export interface WatchdogOptions {
+  /** Whether the database has no other instance. */
+  isAlone(): boolean;
+  /** Whether Postgres runs on a processor, or waits for one or for the disk. */
+  isBusy(): boolean;
+  /** Whether the file `postmaster.pid` says that Postgres accepts connections. */
+  claimsReady(): Promise<boolean>;
+}
+
+export class Watchdog {
+  readonly #options: WatchdogOptions;
   readonly #silentMs = new Map<Part, number>();
+  /** Time for which a part has been silent while Postgres was not busy. */
+  #stalledMs = 0;
+  /** The error with which the health query keeps failing. */
+  #refusal: { message: string; isCurable: boolean; ms: number } | undefined;
+  #hasAnswered = false;
 
-  /** The part is watched from its first sign on. */
+  constructor(options: WatchdogOptions) {
+    this.#options = options;
+  }
+
+  /** What is wrong now, for the status. */
+  get problem(): string | undefined {
+    const silent = this.#silent[0];
+    if (silent) return `${silent.part} has not answered for ${Math.floor(silent.ms / 1_000)} s`;
+    const refusal = this.#refusal;
+    return refusal && refusal.ms >= REPORT_AFTER_MS ? `Postgres refuses connections: ${refusal.message}` : undefined;
+  }
+
+  /** The part is watched from its first sign of life on. */
   heard(part: Part): void {
     this.#silentMs.set(part, 0);
   }
 
-  /** @returns the part that is silent; undefined when the signal aborts */
-  async untilSilent(signal: AbortSignal): Promise<Part | undefined> {
-    while (!signal.aborted) {
-      await pause(TICK_MS, signal);
-      for (const [part, ms] of this.#silentMs) {
-        if (ms + TICK_MS >= SILENT_MS_MAX) return part;
-        this.#silentMs.set(part, ms + TICK_MS);
-      }
+  /** Notes the outcome of the health query. @returns undefined if it has failed */
+  async watch<T>(query: Promise<T>): Promise<T | undefined> {
+    try {
+      const result = await query;
+      this.heard('Postgres');
+      [this.#hasAnswered, this.#refusal] = [true, undefined];
+      return result;
+    } catch (error) {
+      const code = String((error as { code?: unknown }).code);
+      if (NO_ANSWER.test(code)) return undefined;
+      this.heard('Postgres');
+      // An error that was there from the start would be there after the next start too.
+      const isCurable = this.#hasAnswered && !OUT_OF_RESOURCES.test(code);
+      const ms = this.#refusal?.isCurable === isCurable ? this.#refusal.ms : 0;
+      const hasLostSocket = code === 'ENOENT' && this.#hasAnswered && (await this.#options.claimsReady());
+      this.#refusal = IN_TRANSITION.test(code) && !hasLostSocket ? undefined : { message: messageOf(error), isCurable, ms };
+      return undefined;
     }
-    return undefined;
+  }
+
+  /** @returns why the instance must be killed; undefined when the signal aborts */
+  async untilFailed(signal: AbortSignal): Promise<string | undefined> {
+    for (;;) {
+      await pause(TICK_MS, signal);
+      if (signal.aborted) return undefined;
+      const why = this.tick();
+      if (why !== undefined) return why;
+    }
+  }
+
+  /** Lets TICK_MS pass. @returns why the instance must be killed, if it must */
+  tick(): string | undefined {
+    for (const [part, ms] of this.#silentMs) this.#silentMs.set(part, ms + TICK_MS);
+    const refusal = this.#refusal;
+    if (refusal) refusal.ms += TICK_MS;
+    if (refusal?.isCurable && refusal.ms >= SILENT_MS_MAX) return this.problem;
+    if (!this.#options.isAlone()) return this.#silent.length > 0 ? this.problem : undefined;
+    const isStalled = this.#silent.some(({ part }) => part !== 'the disk') && !this.#options.isBusy();
+    this.#stalledMs = isStalled ? this.#stalledMs + TICK_MS : 0;
+    return this.#stalledMs >= STALLED_MS_MAX ? `${this.problem}, although it was not busy` : undefined;
+  }
+
+  get #silent(): { part: Part; ms: number }[] {
+    return [...this.#silentMs].filter(([, ms]) => ms >= SILENT_MS_MAX).map(([part, ms]) => ({ part, ms }));
   }
 }
