@@ -3,6 +3,8 @@ import { z } from 'zod';
 
 /** While an agent has a node `<application>.<node>` here, the routers report on that application. */
 export const ANSWERS_WANTED_PATH = '/dayu/answers-wanted';
+/** Each router that runs has a node here, so that a gate knows whose reports to wait for. */
+export const ROUTERS_PATH = '/dayu/routers';
 /** Each router has a node `<application>/<router>` here, with a list of `InstanceAnswers` as JSON. */
 export const ANSWERS_PATH = '/dayu/answers';
 export const ANSWERS_EVERY_MS = 500;

@@ -19,7 +19,7 @@ export interface CreateOptions {
 export interface NuwaSession {
   readonly id: string;
   readonly ttlMs: number;
-  /** `live`; `jeopardy`: no server has answered for a third of the TTL; `expired`: the ephemeral nodes are deleted, and a new client is needed. */
+  /** `live`; `jeopardy`: no server has answered for a third of the TTL; `expired`: the ephemeral nodes are deleted. */
   readonly state: 'live' | 'jeopardy' | 'expired';
   /** Called at each change of state. Returns a function that removes the listener. */
   onState(listener: (state: NuwaSession['state']) => void): () => void;

@@ -39,7 +39,6 @@ import {
   NuwaError,
   type NuwaEvent,
   type NuwaNode,
-  type NuwaSession,
   type Operation,
   type Presence,
   type ReadOptions,
@@ -73,6 +72,11 @@ export interface ConnectOptions {
   ttlMs?: number;
   /** How long to wait for the first connection to a server. @default 30_000 */
   timeoutMs?: number;
+  /**
+   * After an expiry, new ephemeral nodes and locks belong to a new session. What the expired one owned stays lost.
+   * @default false: they fail with NoSession
+   */
+  renewsSession?: boolean;
   /** Identity for the calls. @default none */
   identity?: Identity;
   log?: Logger;
@@ -91,6 +95,7 @@ export async function connectNuwa(options: ConnectOptions): Promise<NuwaClient> 
     creator,
     ttlMs = SESSION_TTL_MS_DEFAULT,
     timeoutMs = CONNECT_TIMEOUT_MS,
+    renewsSession = false,
     identity,
     log = silentLogger,
   } = options;
@@ -102,7 +107,7 @@ export async function connectNuwa(options: ConnectOptions): Promise<NuwaClient> 
     return session;
   };
   try {
-    client = new Client({ rpc, kuafu, log, session: await openSession(), openSession });
+    client = new Client({ rpc, kuafu, log, session: await openSession(), openSession, renewsSession });
     return client;
   } catch (error) {
     await kuafu.close();
@@ -110,7 +115,10 @@ export async function connectNuwa(options: ConnectOptions): Promise<NuwaClient> 
   }
 }
 
-/** Returns a Nuwa client, and a Kuafu client that resolves `nuwa://` addresses through it. Every process of a cluster starts with these. */
+/**
+ * Returns a Nuwa client, and a Kuafu client that resolves `nuwa://` addresses through it. Every process of a cluster starts with these. It keeps
+ * them for its whole life, so the client renews its session.
+ */
 export async function joinCluster(options: {
   cluster: string;
   nuwa: readonly string[];
@@ -122,7 +130,7 @@ export async function joinCluster(options: {
 }): Promise<{ nuwa: NuwaClient; kuafu: KuafuClient; leave(): Promise<void> }> {
   assertConnect({ ...options, addresses: options?.nuwa });
   const { nuwa: addresses, cluster, identity, log = silentLogger } = options;
-  const nuwa = await connectNuwa({ ...options, addresses });
+  const nuwa = await connectNuwa({ ...options, addresses, renewsSession: true });
   const kuafu = createKuafuClient({ resolver: nuwaResolver(nuwa, { cluster, log }), identity, log });
   const leave = async (): Promise<void> => {
     await kuafu.close();
@@ -137,21 +145,28 @@ class Client implements NuwaClient {
   readonly #log: Logger;
   readonly #sessions: Sessions;
   readonly #watches: Watches;
-  readonly #recipes: RecipeContext;
+  readonly #renewsSession: boolean;
   readonly #registrations = new Set<RegistrationKeeper>();
   readonly #closing = new AbortController();
   /** The highest revision that a server has reported to this client. */
   #seenRevision = 0;
   #closed: Promise<void> | undefined;
 
-  constructor(from: { rpc: NuwaRpc; kuafu: KuafuClient; log: Logger; session: SessionKeeper; openSession: OpenSession }) {
+  constructor(from: {
+    rpc: NuwaRpc;
+    kuafu: KuafuClient;
+    log: Logger;
+    session: SessionKeeper;
+    openSession: OpenSession;
+    renewsSession: boolean;
+  }) {
     const { rpc, log } = from;
     this.#rpc = rpc;
     this.#kuafu = from.kuafu;
     this.#log = log;
     this.#sessions = new Sessions(from.session, from.openSession, this.#closing.signal);
     this.#watches = new Watches(rpc, this.#closing.signal, () => this.#seenRevision);
-    this.#recipes = { rpc, log, sessions: this.#sessions, watches: this.#watches };
+    this.#renewsSession = from.renewsSession;
   }
 
   /** Called when a call to a server failed and is retried on another. */
@@ -159,8 +174,8 @@ class Client implements NuwaClient {
     this.#watches.move();
   }
 
-  get session(): NuwaSession {
-    return this.#sessions.main;
+  get session(): SessionKeeper {
+    return this.#renewsSession ? this.#sessions.latest : this.#sessions.main;
   }
 
   async create(path: string, value: Uint8Array, options: CreateOptions = {}): Promise<{ path: string; revision: number }> {
@@ -262,30 +277,30 @@ class Client implements NuwaClient {
   async lock(path: string, options?: LockOptions): Promise<HeldLock> {
     assertPath(path);
     assertOptions(options, LOCK);
-    return await lock(this.#recipes, path, options);
+    return await lock(this.#recipes(await this.#sessionFor(true)), path, options);
   }
 
   async elect(path: string, value: Uint8Array, options?: { signal?: AbortSignal }): Promise<Leadership> {
     assertPath(path);
     assertValue(value);
     assertOptions(options, WAIT);
-    return await elect(this.#recipes, path, value, options);
+    return await elect(this.#recipes(await this.#sessionFor(true)), path, value, options);
   }
 
   observe(path: string, options: { signal?: AbortSignal } = {}): AsyncIterable<{ value: Uint8Array; token: number } | undefined> {
     assertPath(path);
     assertOptions(options, WAIT);
-    return observe(this.#recipes, path, options.signal);
+    return observe(this.#recipes(), path, options.signal);
   }
 
   barrier(path: string, parties: number): Barrier {
     assertPath(path);
-    return new DoubleBarrier(this.#recipes, path, parties);
+    return new DoubleBarrier(this.#recipes(), path, parties);
   }
 
   sequence(path: string): { next(): Promise<number> } {
     assertPath(path);
-    return { next: () => nextNumber(this.#recipes, path) };
+    return { next: () => nextNumber(this.#recipes(), path) };
   }
 
   close(): Promise<void> {
@@ -299,10 +314,14 @@ class Client implements NuwaClient {
     await this.#kuafu.close();
   }
 
-  /** Ephemeral nodes must belong to the main session, which callers can observe. Other changes can use any live session. */
+  #recipes(session = this.session): RecipeContext {
+    return { rpc: this.#rpc, log: this.#log, sessions: this.#sessions, session, watches: this.#watches };
+  }
+
+  /** Ephemeral nodes must belong to the session that callers can observe. Other changes can use any live session. */
   async #sessionFor(owned: boolean | undefined): Promise<SessionKeeper> {
     const { main } = this.#sessions;
-    if (!owned) return this.#sessions.live();
+    if (!owned || this.#renewsSession) return this.#sessions.live();
     if (main.state === 'expired') throw new NuwaError('NoSession', `session ${main.id} expired`);
     return main;
   }

@@ -44,7 +44,7 @@ export interface ApplicationOptions {
     record: (record: InstanceRecord | undefined) => Promise<void>,
     past: Past,
   ): RoleInstance;
-  nuwa: Pick<NuwaClient, 'create' | 'delete' | 'list'>;
+  nuwa: Pick<NuwaClient, 'present' | 'list'>;
   /** Removes the entry in Nuwa that a previous agent left for an instance, if there is one. */
   removeEntry(name: string): Promise<void>;
   /** Notified of every change of an instance. */
@@ -168,17 +168,17 @@ export class Application {
     if (all().length === 0) throw new DayuError('Unhealthy', `no instance of ${application} is running on ${node}`);
     const over = new AbortController();
     const watching = AbortSignal.any([signal, over.signal]);
-    const judging = watchAnswers(this.#options.nuwa, all(), { rolloutMs, signal: watching });
-    const worse = judging.then((verdicts) => (verdicts.some(({ isWorse }) => isWorse) ? undefined : new Promise<never>(() => {})));
+    const judging = watchAnswers(this.#options.nuwa, all(), { rolloutMs, baked: watching, signal });
+    const worse = judging.then((verdicts) => (verdicts.some(({ failure }) => failure) ? undefined : new Promise<never>(() => {})));
     const checking = changes.until(() => all().find(({ state }) => state !== 'healthy'), { signal: watching, withinMs: ms });
     const ill = await Promise.race([checking, worse]).finally(() => over.abort());
     if (ill) throw await ill.failure('Unhealthy');
     const verdicts = await orAborted(judging, signal);
-    const bad = verdicts.find(({ isWorse }) => isWorse);
+    const bad = verdicts.find(({ failure }) => failure);
     if (bad)
       throw await all()
         .find(({ role }) => role === bad.role)!
-        .failure('Unhealthy', `it answers worse: ${bad.text}`);
+        .failure('Unhealthy', bad.failure);
     return this.list().map((instance) => {
       const answers = verdicts.find(({ role }) => role === instance.role)?.text;
       return answers === undefined ? instance : { ...instance, answers };

@@ -1,57 +1,89 @@
-/** The part of a gate that looks at the requests of the routers. */
+/** The part of a gate that judges how new instances answer the routers' requests. A gate that cannot get the reports of all routers fails. */
+import { basename } from 'node:path';
 import { z } from 'zod';
-import { messageOf, unless } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
-import type { NuwaClient } from '../../nuwa/contract.ts';
-import { ANSWERS_EVERY_MS, ANSWERS_PATH, ANSWERS_WANTED_PATH, type InstanceAnswers, instanceAnswersSchema } from '../answers-contract.ts';
+import type { NuwaClient, Presence } from '../../nuwa/contract.ts';
+import {
+  ANSWERS_EVERY_MS,
+  ANSWERS_PATH,
+  ANSWERS_WANTED_PATH,
+  type InstanceAnswers,
+  instanceAnswersSchema,
+  ROUTERS_PATH,
+} from '../answers-contract.ts';
 import type { Instance } from '../contract.ts';
 import { judgeAnswers } from '../core/judge-answers.ts';
 import type { RoleInstance } from './instance.ts';
+import { childrenOf } from './volume-sets.ts';
 
-type Nuwa = Pick<NuwaClient, 'create' | 'delete' | 'list'>;
+type Nuwa = Pick<NuwaClient, 'present' | 'list'>;
+
+/** Enough for an election in Nuwa, and for the session of a dead router to expire. */
+const REPORTS_WITHIN_MS = 30_000;
 
 interface Verdict {
   role: string;
-  isWorse: boolean;
   text: string;
+  /** Why the gate fails. */
+  failure?: string;
+}
+
+interface WatchOptions {
+  /** How long ago the rollout began. Without it, nothing is judged. */
+  rolloutMs: number | undefined;
+  /** Aborts when the bake time is over. */
+  baked: AbortSignal;
+  /** Aborts when the verdict is not needed any more. */
+  signal: AbortSignal;
+  /** How long to wait for missing reports after the bake time. @default 30_000 */
+  reportsWithinMs?: number;
 }
 
 /**
- * Compares the instances of one application on this node with those that ran when the rollout began, until the signal aborts or a role is worse.
- * `rolloutMs`: how long ago it began; without it, nothing is judged. @returns the last verdict on each role
+ * Compares the instances of one application on this node with those that ran when the rollout began, until the bake time is over or a role is worse.
+ * @returns the last verdict on each role
  */
-export async function watchAnswers(
-  nuwa: Nuwa,
-  all: readonly RoleInstance[],
-  { rolloutMs, signal }: { rolloutMs: number | undefined; signal: AbortSignal },
-): Promise<Verdict[]> {
+export async function watchAnswers(nuwa: Nuwa, all: readonly RoleInstance[], options: WatchOptions): Promise<Verdict[]> {
+  const { rolloutMs, baked, signal, reportsWithinMs = REPORTS_WITHIN_MS } = options;
   const judged = all.filter(({ descriptor }) => 'http' in descriptor.ports && !descriptor.health.ignoreAnswers);
   if (rolloutMs === undefined || judged.length === 0) return [];
   const instances = judged.map((instance) => instance.toInstance());
-  return await watch(nuwa, instances, rolloutMs, signal).catch((error) =>
-    judged.map(({ role }) => ({ role, isWorse: false, text: `answers not judged: ${messageOf(error)}` })),
-  );
-}
-
-async function watch(nuwa: Nuwa, instances: readonly Instance[], rolloutMs: number, signal: AbortSignal): Promise<Verdict[]> {
   const { application, node } = instances[0]!;
   const beganAtMs = performance.now() - rolloutMs;
-  const wanted = `${ANSWERS_WANTED_PATH}/${application}.${node}`;
-  await nuwa.create(wanted, new Uint8Array(), { parents: true, ephemeral: true }).catch(unless('NodeExists'));
+  let wanted: Presence | undefined;
+  let giveUpAtMs: number | undefined;
   try {
     for (;;) {
-      await pause(ANSWERS_EVERY_MS, signal);
-      const verdicts = judge(await reportsOf(nuwa, application), instances, performance.now() - beganAtMs);
-      if (signal.aborted || verdicts.some(({ isWorse }) => isWorse)) return verdicts;
+      const isLast = baked.aborted;
+      try {
+        wanted ??= await nuwa.present(`${ANSWERS_WANTED_PATH}/${application}.${node}`, new Uint8Array());
+        const { reports, silent } = await readReports(nuwa, application);
+        const verdicts = judge(reports, instances, performance.now() - beganAtMs);
+        if (verdicts.some(({ failure }) => failure)) return verdicts;
+        if (silent.length > 0) throw new Error(`no report came from ${silent.join(', ')}`);
+        if (isLast) return verdicts;
+      } catch (error) {
+        const text = `its answers could not be judged: ${messageOf(error)}`;
+        if (isLast) giveUpAtMs ??= performance.now() + reportsWithinMs;
+        if (signal.aborted || performance.now() >= (giveUpAtMs ?? Number.POSITIVE_INFINITY))
+          return judged.map(({ role }) => ({ role, text, failure: text }));
+      }
+      await pause(ANSWERS_EVERY_MS, isLast ? signal : baked);
     }
   } finally {
-    await nuwa.delete(wanted).catch(unless('NoNode'));
+    await wanted?.unregister().catch(() => {}); // the next gate replaces it
   }
 }
 
-async function reportsOf(nuwa: Nuwa, application: string): Promise<InstanceAnswers[]> {
-  const listed = await nuwa.list(`${ANSWERS_PATH}/${application}`).catch(unless('NoNode'));
-  return (listed?.children ?? []).flatMap(({ value }) => z.array(instanceAnswersSchema).parse(JSON.parse(Buffer.from(value).toString())));
+/** `silent`: routers that run and have no report. */
+async function readReports(nuwa: Nuwa, application: string): Promise<{ reports: InstanceAnswers[]; silent: string[] }> {
+  const [routers, written] = await Promise.all([childrenOf(nuwa, ROUTERS_PATH), childrenOf(nuwa, `${ANSWERS_PATH}/${application}`)]);
+  const reporting = new Set(written.map(({ path }) => basename(path)));
+  return {
+    reports: written.flatMap(({ value }) => z.array(instanceAnswersSchema).parse(JSON.parse(Buffer.from(value).toString()))),
+    silent: routers.map(({ path }) => basename(path)).filter((router) => !reporting.has(router)),
+  };
 }
 
 function judge(reports: readonly InstanceAnswers[], instances: readonly Instance[], rolloutMs: number): Verdict[] {
@@ -62,6 +94,7 @@ function judge(reports: readonly InstanceAnswers[], instances: readonly Instance
     !isNew(each) && each.cameAgoMs + ANSWERS_EVERY_MS > rolloutMs && each.leftAgoMs < rolloutMs;
   return [...new Set(instances.map(({ role }) => role))].map((role) => {
     const ofRole = reports.filter((each) => each.role === role);
-    return { role, ...judgeAnswers(ofRole.filter(isNew), ofRole.filter(ranBefore)) };
+    const { isWorse, text } = judgeAnswers(ofRole.filter(isNew), ofRole.filter(ranBefore));
+    return { role, text, ...(isWorse ? { failure: `it answers worse: ${text}` } : {}) };
   });
 }

@@ -68,10 +68,10 @@ export function judgesAnswers(
   { placements, deployment }: Pick<PlanFacts, 'placements' | 'deployment'>,
 ): boolean {
   if (gate.health !== undefined) return gate.health !== 'none';
-  if (stop || instances) return false;
+  if (stop) return false;
   const isOther = ({ version, configuration }: Placement): boolean =>
     version !== deployment.release.version || configuration !== deployment.configuration.version;
-  return placements.length === 0 || placements.some(isOther);
+  return placements.length === 0 ? !instances : placements.some(isOther);
 }
 
 /** The roles that `gate.health` is for: `web`, or else all that have a port named `http`. */

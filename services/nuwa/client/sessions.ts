@@ -5,8 +5,7 @@ import type { SessionKeeper } from './session-keeper.ts';
 export type OpenSession = (signal?: AbortSignal) => Promise<SessionKeeper>;
 
 /**
- * The client's main session, and its successors for work that does not depend on a particular session. `main` is never replaced: when it expires,
- * whoever depends on it must be told.
+ * The client's first session, and the successors that it opens after an expiry.
  */
 export class Sessions {
   readonly main: SessionKeeper;
@@ -14,12 +13,19 @@ export class Sessions {
   readonly #closing: AbortSignal;
   /** `main`, or its successor after it has expired. */
   #current: Promise<SessionKeeper>;
+  #latest: SessionKeeper;
 
   constructor(main: SessionKeeper, open: OpenSession, closing: AbortSignal) {
     this.main = main;
     this.#open = open;
     this.#closing = closing;
     this.#current = Promise.resolve(main);
+    this.#latest = main;
+  }
+
+  /** The session that was opened last. It may have expired. */
+  get latest(): SessionKeeper {
+    return this.#latest;
   }
 
   async live(): Promise<SessionKeeper> {
@@ -28,7 +34,7 @@ export class Sessions {
     if (session.state !== 'expired' || this.#closing.aborted) return session;
     // The first caller opens the next session. If that fails, the next caller tries again.
     if (this.#current === current) {
-      const next = this.#open(this.#closing);
+      const next = this.#open(this.#closing).then((opened) => (this.#latest = opened));
       this.#current = next;
       next.catch(() => {
         if (this.#current === next) this.#current = current;

@@ -8,7 +8,6 @@ import {
   ignore,
   makePlace,
   orAbort,
-  ownSession,
   type RecipeContext,
   removeOwn,
   untilCreated,
@@ -179,7 +178,7 @@ export class DoubleBarrier implements Barrier {
   #giveUp(path: string): void {
     const withdraw = async (): Promise<void> => {
       await removeOwn(this.#context, path);
-      const { ready, parties } = await this.#look(ownSession(this.#context).ended);
+      const { ready, parties } = await this.#look(this.#context.session.ended);
       if (ready && parties.length === 0) await this.#endRound(ready.createRevision);
     };
     this.#inBackground(withdraw());

@@ -15,13 +15,10 @@ import type { RequestId } from '../core/tree/command.ts';
 export interface RecipeContext {
   readonly rpc: NuwaRpc;
   readonly sessions: Sessions;
+  /** Owns the nodes of the recipe, which ends with it. */
+  readonly session: SessionKeeper;
   readonly watches: Watches;
   readonly log: Logger;
-}
-
-/** The session that owns the nodes of recipes: the client's first one, because callers can observe its end. */
-export function ownSession(context: RecipeContext): SessionKeeper {
-  return context.sessions.main;
 }
 
 /**
@@ -29,7 +26,7 @@ export function ownSession(context: RecipeContext): SessionKeeper {
  * NoSession.
  */
 export function writeOwn<T>(context: RecipeContext, call: (id: RequestId) => Promise<T>): Promise<T> {
-  return ownSession(context).writeThrough(call);
+  return context.session.writeThrough(call);
 }
 
 /** Deletes a node. Succeeds if it no longer exists. */
@@ -109,7 +106,7 @@ export async function withinSession<T>(
   work: (until: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const until = new AbortController();
-  const sources = [ownSession(context).ended, ...(signal ? [signal] : [])];
+  const sources = [context.session.ended, ...(signal ? [signal] : [])];
   const stops = sources.map((source) => {
     const abort = (): void => until.abort(source.reason);
     source.addEventListener('abort', abort);

@@ -1,17 +1,7 @@
 import { newId } from '../../base/ids.ts';
 import { type HeldLock, type LockOptions, NuwaError, type NuwaNode, type NuwaSession } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
-import {
-  childrenOf,
-  makePlace,
-  orAbort,
-  ownSession,
-  type RecipeContext,
-  removeOwn,
-  untilDeleted,
-  withinSession,
-  writeOwn,
-} from './context.ts';
+import { childrenOf, makePlace, orAbort, type RecipeContext, removeOwn, untilDeleted, withinSession, writeOwn } from './context.ts';
 
 /**
  * A lock is a queue of nodes below its path, as in ZooKeeper's recipes (Hunt et al., "ZooKeeper: wait-free coordination for internet-scale
@@ -133,7 +123,7 @@ export class Held implements HeldLock {
     this.context = context;
     this.path = path;
     this.token = token;
-    const session = ownSession(context);
+    const { session } = context;
     const look = (state: NuwaSession['state']): void => {
       if (state !== 'live') this.#lose(`session ${session.id} is ${state === 'jeopardy' ? 'in jeopardy' : state}`);
     };
@@ -155,7 +145,7 @@ export class Held implements HeldLock {
 
   /** Checks the clock too, because a process that was suspended may ask before it is notified. */
   get held(): boolean {
-    return this.#isOurs && ownSession(this.context).state === 'live';
+    return this.#isOurs && this.context.session.state === 'live';
   }
 
   get #isOurs(): boolean {
@@ -177,7 +167,7 @@ export class Held implements HeldLock {
     );
     let timer: NodeJS.Timeout | undefined;
     const inTime = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, ownSession(this.context).ttlMs);
+      timer = setTimeout(resolve, this.context.session.ttlMs);
     });
     await Promise.race([removed, inTime]);
     clearTimeout(timer);

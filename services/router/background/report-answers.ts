@@ -2,7 +2,7 @@ import { systemClock } from '../../base/clock.ts';
 import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
 import { startLoop, UNTIL_WOKEN_MS } from '../../base/loop.ts';
-import { ANSWERS_EVERY_MS, ANSWERS_PATH, ANSWERS_WANTED_PATH, type InstanceAnswers } from '../../dayu/answers-contract.ts';
+import { ANSWERS_EVERY_MS, ANSWERS_PATH, ANSWERS_WANTED_PATH, type InstanceAnswers, ROUTERS_PATH } from '../../dayu/answers-contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { RecentAnswers } from '../core/recent-answers.ts';
@@ -10,9 +10,9 @@ import { writeReport } from './write-report.ts';
 
 const KEPT_MS = 3_000;
 
-/** Tells the gates of rollouts in Nuwa how instances have answered. While no gate asks, it writes nothing. */
+/** Tells the gates of rollouts in Nuwa how instances have answered. An empty report is written too, because a gate waits for every router. */
 export async function reportAnswers(
-  nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create'>,
+  nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
   { answers, signal, log }: { answers: RecentAnswers; signal: AbortSignal; log: Logger },
 ): Promise<{ ended: Promise<unknown> }> {
   const router = newId('router');
@@ -21,7 +21,7 @@ export async function reportAnswers(
     const applications = new Set([...wanted].map((path) => path.slice(ANSWERS_WANTED_PATH.length + 1).split('.')[0]!));
     for (const application of applications) {
       const report: InstanceAnswers[] = answers.of(application, performance.now());
-      if (report.length > 0) await writeReport(nuwa, `${ANSWERS_PATH}/${application}/${router}`, report, KEPT_MS);
+      await writeReport(nuwa, `${ANSWERS_PATH}/${application}/${router}`, report, KEPT_MS);
     }
     return wanted.size > 0 ? ANSWERS_EVERY_MS : UNTIL_WOKEN_MS;
   };
@@ -35,5 +35,8 @@ export async function reportAnswers(
       loop.wake();
     },
   });
+  const presence = await nuwa.present(`${ROUTERS_PATH}/${router}`, new Uint8Array());
+  const withdraw = (): Promise<void> => presence.unregister().catch(() => {}); // it also ends with the session
+  void loop.ended.then(withdraw);
   return { ended: Promise.all([loop.ended, following.ended]) };
 }

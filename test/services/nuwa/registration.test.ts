@@ -110,6 +110,26 @@ describe('a registration', () => {
   });
 });
 
+describe('the client of a cluster process', () => {
+  it('loses its locks with its session, and then owns nodes, locks and leadership under a new one', async () => {
+    const { nuwa: client, leave } = await joinCluster({ cluster: 'test', nuwa: [address], creator: 'role', ttlMs: 3_000 });
+    try {
+      const lost = await client.lock('/lock');
+      const expired = nextState(client, 'expired');
+      await harness.rpc(address).closeSession({ session: client.session.id });
+      await expired;
+      await client.create('/created', bytes(''), { ephemeral: true });
+      await client.transact([{ kind: 'create', path: '/transacted', value: bytes(''), ephemeral: true }]);
+      for (const path of ['/created', '/transacted']) expect((await nuwa.get(path)).ephemeralOwner).toBe(client.session.id);
+      expect((await client.lock('/lock')).token).toBeGreaterThan(lost.token);
+      await client.elect('/election', bytes(''));
+      expect([lost.held, lost.lost.aborted]).toEqual([false, true]);
+    } finally {
+      await leave();
+    }
+  });
+});
+
 describe('the resolver', () => {
   it('gives the addresses of a service or of one instance, and follows changes', async () => {
     const resolver = nuwaResolver(nuwa);

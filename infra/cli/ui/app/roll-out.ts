@@ -23,6 +23,7 @@ const ADVICE: readonly [RegExp, (app: string) => string][] = [
     (app) =>
       `If it needs a variable or a database, use feitian app env ${app} NAME=VALUE or feitian app bind. If these answers are expected, push with --health /ANOTHER-PAGE, --health default or --health none`,
   ],
+  [/its answers could not be judged/, () => 'The cluster is at fault, not the app. See: feitian health. Then try again'],
   [/Unhealthy: web\b/, () => 'An app must accept connections at the port in the variable PORT. Correct it and push again'],
 ];
 
