@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 import type { RoleConfig } from '../services/base/role.ts';
 import type { Endpoint, RoleNeeds, Setting, SettingsOf } from '../services/roles/contract.ts';
 import type { SecurityConfig } from '../services/zhongkui/contract.ts';
+import { readRestored } from './backup/restored-file.ts';
 import { ClusterError } from './errors.ts';
 import { type RoleName, roleOf } from './roles.ts';
 import { COMMON_SETTINGS, endpointSettings } from './settings.ts';
@@ -66,6 +67,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     );
   if (problems.length > 0) throw badConfig(problems);
 
+  const restored = roles.includes('dayu-master') && env.FEITIAN_DIR ? await readRestored(env.FEITIAN_DIR) : undefined;
   const paths = (all: readonly string[]): string[] => all.map((each) => resolve(each.trim()));
   return roles.map((role) => ({
     cluster,
@@ -76,6 +78,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     resources: { cpu, memoryMiB: memory, ...(Object.keys(virtual).length > 0 ? { virtual } : {}) },
     ...(role === 'tubo' && common.fence ? { fence: true } : {}),
     ...(role === 'tubo' && Object.keys(labels).length > 0 ? { labels } : {}),
+    ...(role === 'dayu-master' && restored ? { restoredAtMs: Date.parse(restored.at) } : {}),
     ...(role === 'nuwa' && nuwaServer ? { nuwaServer } : {}),
     ...(roleOf(role).endpoint ? { endpoint: endpoints.get(role)! } : {}),
     ...(roleOf(role).settings ? { settings: own.get(role)! } : {}),

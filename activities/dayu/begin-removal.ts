@@ -12,11 +12,15 @@ export function createBeginRemoval({ dayuMaster }: Pick<DayuServices, 'dayuMaste
   return async function beginRemoval({ removal, ...self }: { workflowId: string; runId: string; removal: Removal }): Promise<Placement[]> {
     const { application, user } = removal;
     try {
-      const { placements } = await dayuMaster.application({ application }, { timeoutMs: 8_000 });
-      if (placements.length === 0) return [];
-      const parsed = parseRollout({ application, version: placements[0]!.version, user });
+      const { placements, desired } = await dayuMaster.application({ application }, { timeoutMs: 8_000 });
+      const version = placements[0]?.version ?? desired?.version;
+      if (version === undefined) return [];
+      const parsed = parseRollout({ application, version, user });
       if (!parsed.ok) throw new Error(`a rollout of ${application} cannot be described`);
-      return (await dayuMaster.beginRollout({ ...self, rollout: parsed.rollout }, { timeoutMs: 8_000 })).placements;
+      const facts = await dayuMaster.beginRollout({ ...self, rollout: parsed.rollout }, { timeoutMs: 8_000 });
+      // It runs nowhere now, but would be started again unless the removal is recorded.
+      if (facts.placements.length === 0) await dayuMaster.endRollout({ ...self, state: 'removed', reason: '' }, { timeoutMs: 8_000 });
+      return facts.placements;
     } catch (error) {
       throw explainDayu(error);
     }

@@ -48,6 +48,7 @@ async function assign(
         return { name, count, ...resources, onePerNode: Object.values(ports).some((port) => port !== 0) };
       }),
       present: presentInstances(facts),
+      failedStarts: facts.failedStarts,
     },
     { timeoutMs: 6_000 },
   );

@@ -83,6 +83,8 @@ export interface RoleConfig {
   resources?: { cpu: number; memoryMiB: number; virtual?: Record<string, number> };
   /** Programs run as users of their own, within the limits of their grant. Only for Tubo. @default false */
   fence?: boolean;
+  /** When the cluster was restored from a backup, if it was. Only for Dayu's master, which starts nothing by itself that ran before. */
+  restoredAtMs?: number;
   /** Facts about the node that tasks can ask for, such as `disk: ssd`. */
   labels?: Record<string, string>;
 }

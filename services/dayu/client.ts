@@ -4,3 +4,4 @@ export { childrenOf, parseSet } from './agent/volume-sets.ts';
 export { Routes } from './master/routes.ts';
 export { packDescriptor, packDirectory } from './package/pack.ts';
 export { uploadPackage } from './package/upload.ts';
+export { isUpgrading, whileUpgrading } from './upgrade-mark.ts';

@@ -242,11 +242,21 @@ export type ClosedPort = z.output<typeof closedPortSchema>;
 /** Each router has a node below it, with a `ClosedPort` as JSON, for each port that it cannot open, as long as that is so. */
 export const CLOSED_PORTS_PATH = '/dayu/closed-ports';
 
+/** The start of the reason of a removal that could not reach every node. */
+export const NOT_REMOVED = 'not removed: ';
+
+export const desiredSchema = z.object({ version: versionName, configuration: z.int() });
+export type Desired = z.output<typeof desiredSchema>;
+
 export const applicationSchema = z.object({
   application: applicationName,
   /** Newest first. */
   releases: z.array(releaseSchema),
   configuration: configurationSchema,
+  /** What should run, even if no node runs it now. Absent before its first instances were healthy, and after a removal. */
+  desired: desiredSchema.optional(),
+  /** The cluster was restored from a backup, and nobody has started the application since. Nothing starts it automatically. */
+  held: z.boolean().optional(),
   placements: z.array(placementSchema),
   /** How many instances of each role the cluster should run, if that was changed. */
   scale: instancesSchema.optional(),
@@ -405,6 +415,8 @@ export const planFactsSchema = z.object({
   stopped: z.boolean().optional(),
   /** How many instances of each role the cluster should run. Absent if each target node runs one. */
   wanted: instancesSchema.optional(),
+  /** For an automatic rollout: how often instances have lately failed to start, by node. */
+  failedStarts: z.record(z.string(), z.int()).optional(),
   /** Where Fuxi has room for them, by node and role. */
   assignment: z.record(z.string(), instancesSchema).optional(),
   /** How many instances have no room, by role. */

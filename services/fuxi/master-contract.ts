@@ -202,6 +202,8 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
         ),
         /** The present instances of the application, by node, and the resources that they take together. */
         present: z.record(z.string(), z.object({ counts: countsSchema, cpu: z.number(), memoryMiB: z.number() })),
+        /** By node. New instances go to the nodes with the fewest. */
+        failedStarts: countsSchema.optional(),
       }),
       response: z.object({
         nodes: z.record(z.string(), countsSchema),

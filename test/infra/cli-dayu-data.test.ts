@@ -44,6 +44,8 @@ beforeAll(async () => {
     pangu,
     nodes: async () => [],
     instancesOn: async () => [],
+    hasLogs: async () => true,
+    isUpgrading: async () => false,
     routes: new Routes(nuwa),
     log: silentLogger,
     secretKey: () => ensureSecretKey(nuwa),

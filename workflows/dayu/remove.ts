@@ -1,7 +1,14 @@
 /** Stops a service on all nodes that run it. Its releases and configuration stay, so it can be deployed again. */
 import { ApplicationFailure, CancellationScope, proxyActivities, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { NO_VERSION, type Placement, type Removal, type RolloutProgress, type RolloutResult } from '../../services/dayu/contract.ts';
+import {
+  NO_VERSION,
+  NOT_REMOVED,
+  type Placement,
+  type Removal,
+  type RolloutProgress,
+  type RolloutResult,
+} from '../../services/dayu/contract.ts';
 import { nodeTable } from '../../services/dayu/core/details.ts';
 import { parseRemoval } from '../../services/dayu/core/rollout.ts';
 import { invalidDocument } from '../invalid-document.ts';
@@ -64,7 +71,7 @@ async function remove(removal: Removal): Promise<RolloutResult> {
 
   progress.phase = left.length > 0 ? 'failed' : 'removed';
   progress.finishedAtMs = Date.now();
-  const reason = left.length > 0 ? `not removed: ${left.join('; ')}` : '';
+  const reason = left.length > 0 ? `${NOT_REMOVED}${left.join('; ')}` : '';
   if (placements.length > 0) await endRollout.executeWithOptions({ summary: progress.phase }, [{ ...self, state: progress.phase, reason }]);
   show();
   if (left.length > 0) throw failure('RemovalFailed', `${reason}. Repeat the removal when these nodes are up again`);

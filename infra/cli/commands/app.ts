@@ -113,12 +113,9 @@ export function register(program: Command): void {
   registerCron(app);
 }
 
-/** Whether it was removed, or its first version has never been healthy. An app that was scaled to zero runs on no node either. */
-function isGone({ placements, rollout, scale = {}, stopped }: Application): boolean {
-  if (rollout?.state === 'removed') return true;
-  const isScaledToZero = Object.values(scale).some((count) => count === 0);
-  return placements.length === 0 && !isScaledToZero && !stopped && rollout?.state !== 'running';
-}
+/** Whether it was removed, or its first version has never been healthy. */
+const isGone = ({ placements, desired, rollout }: Application): boolean =>
+  !desired && placements.length === 0 && rollout?.state !== 'running';
 
 async function listApps(member: Membership): Promise<AppStatus[]> {
   const { applications } = await dayuMasterOf(member).applications({});

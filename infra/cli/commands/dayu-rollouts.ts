@@ -278,9 +278,10 @@ async function tell(application: string, update: string, options: StartOptions):
  * The version to roll back to: the newest successfully deployed version that is not already on all nodes. After a complete rollout that is the
  * version before it; after a rollout that stopped half way, it is the last good version.
  */
-export function versionBefore({ application, placements }: Application, entries: readonly HistoryEntry[]): string {
+export function versionBefore({ application, placements, desired }: Application, entries: readonly HistoryEntry[]): string {
   const done = entries.flatMap(({ outcome, version }) => (outcome === 'done' && version ? [version] : []));
-  const version = done.find((candidate) => placements.some((placement) => placement.version !== candidate));
+  const current = placements.length === 0 && desired ? [desired] : placements;
+  const version = done.find((candidate) => current.some((each) => each.version !== candidate));
   if (version !== undefined) return version;
   throw new DayuError(
     'UnknownVersion',
@@ -316,14 +317,17 @@ interface Running extends Pick<Application, 'scaling'> {
 
 /** What runs, or ran last, and its roles. */
 async function running(application: string, { dir }: VerbOptions): Promise<Running> {
-  const { placements, releases, rollout, scaling } = await inCluster(dir, (member) => dayuMasterOf(member).application({ application }));
-  const version = placements[0]?.version ?? rollout?.version;
+  const { placements, desired, releases, rollout, scaling } = await inCluster(dir, (member) =>
+    dayuMasterOf(member).application({ application }),
+  );
+  const runs = placements[0] ?? desired;
+  const version = runs?.version ?? rollout?.version;
   const release = releases.find((each) => each.version === version);
   if (!release)
     throw new Error(
       `${application} does not run yet; start it with: feitian dayu deploy ${application} ${releases[0]?.version ?? '<version>'}`,
     );
-  const configuration = placements[0] ? { configuration: placements[0].configuration } : {};
+  const configuration = runs ? { configuration: runs.configuration } : {};
   const versions = [...new Set(placements.map((placement) => placement.version))];
   return { version: release.version, ...configuration, roles: Object.keys(release.descriptor.roles), versions, scaling };
 }

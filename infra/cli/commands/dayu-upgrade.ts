@@ -1,10 +1,14 @@
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
+import { whileUpgrading } from '../../../services/dayu/client.ts';
 import { attachCluster, type ClusterStatus, upgradeCluster } from '../../cluster/launch.ts';
 import { VERSION } from '../../version.ts';
 import { areWorkflowsCompiled } from '../../workflow-bundle.ts';
 import { describeError, print, printJson, UsageError } from '../ui/action.ts';
+import { inCluster } from '../ui/cluster.ts';
+import { instancesOf } from '../ui/dayu.ts';
 import { untilInterrupted } from '../ui/interrupt.ts';
+import { untilServicesAreBack } from '../ui/services-back.ts';
 import { withTemporal } from '../ui/temporal.ts';
 import { formatMs } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
@@ -12,6 +16,8 @@ import { stepLine } from './up.ts';
 
 const PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
 const FAILURES_SHOWN = 10;
+/** Enough for a lost instance to be replaced after a failed attempt. */
+const SERVICES_BACK_MS = 120_000;
 
 interface UpgradeOptions extends VerbOptions {
   check?: true;
@@ -34,6 +40,7 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
   const startedMs = performance.now();
   // With --json, text for people goes to standard error.
   const say = json ? console.error : print;
+  let isUpgraded = false;
   try {
     const running = check ? undefined : await attachedStatus(dir);
     if (running && isThisBuild(running)) {
@@ -45,16 +52,26 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
     const workflows = await replayWorkflows(dir, say, signal);
     if (from !== undefined) {
       say('upgrading the cluster, one process after the other:');
-      await upgradeCluster({ dir, onStep: (step) => say(stepLine(step)), signal }).catch((error) => {
-        if (signal.aborted) throw error;
-        throw new Error(`${describeError(error)}\nThe cluster runs ${from} again`, { cause: error });
+      const down = await inCluster(dir, async (member) => {
+        const { instances } = await instancesOf(member);
+        await whileUpgrading(member.nuwa, () =>
+          upgradeCluster({ dir, onStep: (step) => say(stepLine(step)), signal }).catch((error) => {
+            if (signal.aborted) throw error;
+            throw new Error(`${describeError(error)}\nThe cluster runs ${from} again`, { cause: error });
+          }),
+        );
+        isUpgraded = true;
+        if (instances.length > 0) say('checking that the services are healthy');
+        return await untilServicesAreBack(member, instances, { dir, withinMs: SERVICES_BACK_MS, signal });
       });
+      if (down.length > 0)
+        throw new Error([`services that ran before the upgrade are not back. The cluster runs ${VERSION}`, ...down].join('\n  '));
     }
     const ms = Math.round(performance.now() - startedMs);
     if (json) printJson({ from, version: VERSION, workflows, ms });
     else if (from !== undefined) print(`upgraded from ${from} to ${VERSION} after ${formatMs(ms)}`);
   } catch (error) {
-    if (!signal.aborted) throw error;
+    if (!signal.aborted || isUpgraded) throw error;
     const how = check ? '' : '; the cluster runs the version that it ran before. To upgrade it, run this command again';
     process.stderr.write(`feitian: interrupted${how}\n`);
   }

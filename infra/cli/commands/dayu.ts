@@ -8,7 +8,15 @@ import { positiveNumber, wholeNumber } from '../ui/arguments.ts';
 import { inCluster, withPangu } from '../ui/cluster.ts';
 import { dayuMasterOf, instancesOf, onDayu, tellSilent } from '../ui/dayu.ts';
 import { queryProgress } from '../ui/follow-workflow.ts';
-import { type ApplicationStatus, applicationTable, describeApplication, historyTable, variablesOf } from '../ui/rollout-view.ts';
+import { describeDifference, findMissingServices } from '../ui/missing-services.ts';
+import {
+  type ApplicationStatus,
+  applicationTable,
+  describeApplication,
+  historyTable,
+  type ListedApplication,
+  variablesOf,
+} from '../ui/rollout-view.ts';
 import { withTemporal } from '../ui/temporal.ts';
 import { formatBytes } from '../ui/units.ts';
 import { userName } from '../ui/user-name.ts';
@@ -111,11 +119,18 @@ async function pack(directory: string, options: VerbOptions & { out?: string }) 
 }
 
 /** All services, or one with everything that is known of it. */
-function status(name: string | undefined, { dir, json }: VerbOptions): Promise<Application[] | ApplicationStatus> {
+function status(name: string | undefined, { dir, json }: VerbOptions): Promise<ListedApplication[] | ApplicationStatus> {
   return inCluster(dir, async (member) => {
     const master = dayuMasterOf(member);
-    if (name === undefined) return (await master.applications({})).applications;
-    const application = await master.application({ application: name });
+    const withProblems = async (applications: Application[]): Promise<ListedApplication[]> => {
+      const differences = await findMissingServices(member, dir, applications);
+      return applications.map((each) => ({
+        ...each,
+        problems: differences.filter(({ application }) => application === each.application).map(describeDifference),
+      }));
+    };
+    if (name === undefined) return await withProblems((await master.applications({})).applications);
+    const application = (await withProblems([await master.application({ application: name })]))[0]!;
     const { instances, silent } = await instancesOf(member, name);
     if (silent.length > 0 && !json) tellSilent(silent);
     return { ...application, instances, silent, ...(await underWay(dir, application)) };

@@ -47,7 +47,9 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
       problems.map(({ problem, advice }) => ({ problem: `the database ${name}: ${problem}`, advice })),
     );
   const ofMissing = async (member: Membership): Promise<HealthProblem[]> =>
-    member.cluster.router ? await findMissingServices(member, dir) : [];
+    member.cluster.router
+      ? (await findMissingServices(member, dir)).flatMap(({ problem, advice, isOfKeeper }) => (isOfKeeper ? [] : { problem, advice }))
+      : [];
   const ofServices = async (member: Membership): Promise<HealthProblem[]> => {
     const checks = {
       Pangu: ofFiles,

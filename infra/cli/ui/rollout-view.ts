@@ -1,5 +1,6 @@
 import type { Application, HistoryEntry, Instance, Placement, RolloutProgress, RolloutRecord } from '../../../services/dayu/contract.ts';
 import { byUser, describeChange, oneLine } from '../../../services/dayu/core/details.ts';
+import { asTyped } from './action.ts';
 import { colors as pc } from './colors.ts';
 import { instanceName } from './instance-logs.ts';
 import { shownLines, shownName } from './shown.ts';
@@ -7,8 +8,13 @@ import { renderTable, right } from './table.ts';
 import { describeTraffic } from './traffic-view.ts';
 import { formatBytes, formatMs, formatTime } from './units.ts';
 
+export interface ListedApplication extends Application {
+  /** How it differs from what should run, and what to do. */
+  problems: string[];
+}
+
 /** The output of `feitian dayu status <application>`. */
-export interface ApplicationStatus extends Application {
+export interface ApplicationStatus extends ListedApplication {
   instances: Instance[];
   /** Nodes whose agent did not answer. */
   silent: string[];
@@ -34,8 +40,11 @@ export function describeApplication(status: ApplicationStatus, nowMs: number): s
       `Its workflow ended without finishing the rollout (${endedUnsaid.toLowerCase()}). The nodes are as it left them. You can start another rollout.`,
     );
   if (progress) parts.push(`${rolloutPhase(progress)}\n${rolloutTable(progress)}`);
-  return parts.join('\n\n');
+  return [...parts, ...problemLines([status])].join('\n\n');
 }
+
+const problemLines = (applications: readonly ListedApplication[]): string[] =>
+  applications.flatMap(({ problems }) => problems.map((line) => pc.yellow(asTyped(shownName(line)))));
 
 /** Such as `GREETING=hi` and `PASSWORD=(encrypted)`. */
 export function variablesOf({ values, secrets }: Application['configuration']): string[] {
@@ -135,9 +144,9 @@ export function historyTable(entries: readonly HistoryEntry[]): string {
   );
 }
 
-export function applicationTable(applications: readonly Application[]): string {
+export function applicationTable(applications: readonly ListedApplication[]): string {
   const columns = ['application', 'runs', 'newest release', { title: 'rollout', coloured: true }] as const;
-  return renderTable(
+  const table = renderTable(
     columns,
     applications.map(({ application, placements, releases, rollout, stopped }) => {
       const versions = [...new Set(placements.map(({ version }) => version))];
@@ -150,4 +159,5 @@ export function applicationTable(applications: readonly Application[]): string {
       ];
     }),
   );
+  return [table, ...problemLines(applications)].join('\n\n');
 }

@@ -1,4 +1,15 @@
-import { DayuError, type Deployment, type Descriptor, type Instance, type Instances, type Placement, type PlanFacts } from '../contract.ts';
+import {
+  type Application,
+  DayuError,
+  type Deployment,
+  type Descriptor,
+  type Instance,
+  type Instances,
+  NOT_REMOVED,
+  type Placement,
+  type PlanFacts,
+  type RolloutRecord,
+} from '../contract.ts';
 
 /** How many instances of each role the cluster should run. `scale`: what was asked for since. @returns undefined if each target node runs one of each */
 export function wantedInstances({ roles }: Descriptor, scale: Instances = {}): Instances | undefined {
@@ -7,6 +18,33 @@ export function wantedInstances({ roles }: Descriptor, scale: Instances = {}): I
   );
   return counts.length > 0 ? Object.fromEntries(counts) : undefined;
 }
+
+/** For each role, how many instances should run and how many are healthy. `instances` may include those of other applications. */
+export function countInstances(
+  { application, releases, placements, desired, scale }: Application,
+  instances: readonly Instance[],
+): Record<string, { wanted: number; healthy: number }> {
+  const descriptorOf = (version: string | undefined): Descriptor | undefined =>
+    releases.find((each) => each.version === version)?.descriptor;
+  const descriptor = descriptorOf(placements[0]?.version ?? desired?.version);
+  if (!descriptor) return {};
+  const chosen = desired && wantedInstances(descriptor, scale);
+  const placed = (role: string): number =>
+    placements.reduce(
+      (sum, { version, instances }) => sum + (instances ? (instances[role] ?? 0) : Number(role in (descriptorOf(version)?.roles ?? {}))),
+      0,
+    );
+  const healthy = instances.filter((each) => each.application === application && each.state === 'healthy');
+  return Object.fromEntries(
+    Object.keys(descriptor.roles).map((role) => [
+      role,
+      { wanted: chosen?.[role] ?? placed(role), healthy: healthy.filter((each) => each.role === role).length },
+    ]),
+  );
+}
+
+export const isRemovalUnfinished = (last: RolloutRecord | undefined): boolean =>
+  last?.state === 'failed' && last.reason.startsWith(NOT_REMOVED);
 
 /** @throws DayuError InvalidRollout */
 export function assertScalable(descriptor: Descriptor, scale: Instances): void {

@@ -1,50 +1,64 @@
-import type { Application, RolloutDocument } from '../contract.ts';
+/** Decides when the master starts a rollout to bring the instances of a service back to the desired number, and what that rollout deploys. */
+import type { Application, Desired, RolloutDocument } from '../contract.ts';
+import { AUTOMATIC_USER } from './automatic-rollouts.ts';
 import { wantedInstances } from './instances.ts';
 
-/** What the master noticed of an application when it last started a rollout for it. */
-export interface Seen {
+/** The master's last attempt to replace the missing instances of an application. */
+export interface Attempt {
+  /** The nodes that were up. */
   nodes: string;
   atMs: number;
+  /** How many attempts there were in a row. */
+  count: number;
 }
 
 /** A node that can't be reached for a moment keeps its instances. */
 export const LOST_MS = 3_000;
-/** If no node had room, try again after this time, or when nodes come. */
-const AGAIN_MS = 5 * 60_000;
+/** The pause after an attempt doubles, because each one locks the application against its owner's rollouts. */
+const RETRY = { firstMs: 5_000, maxMs: 5 * 60_000 };
 
 /**
- * Whether instances of an application must start elsewhere: those of a node that has been down for `LOST_MS`, or those that had no room before.
- * `downSinceMs`: by node.
+ * The version and configuration of the instances that must be started, or undefined if none are missing or a person has to decide.
+ * `lost`: nodes that are down, or have lost their disk.
  */
-export function needsPlaces(
-  { placements, releases, scale, stopped }: Application,
-  downSinceMs: ReadonlyMap<string, number>,
-  before: Seen | undefined,
-  now: Seen,
-): boolean {
-  if (stopped) return false;
-  const [first, ...others] = placements;
-  // Where a rollout stopped half way, a person decides which version goes on.
-  if (!first?.instances || others.some((other) => other.version !== first.version || other.configuration !== first.configuration))
-    return false;
-  const release = releases.find(({ version }) => version === first.version);
+export function releaseToStart(application: Application, lost: ReadonlySet<string>): Desired | undefined {
+  const { placements, releases, scale, desired, stopped, held } = application;
+  if (!desired || stopped || held) return undefined;
+  const chosen = chooseRelease(application, desired, lost);
+  const release = releases.find(({ version }) => version === chosen?.version);
   const wanted = release && wantedInstances(release.descriptor, scale);
-  if (!wanted) return false;
-  const lost = placements.flatMap(({ node }) => downSinceMs.get(node) ?? []);
-  const isLost = lost.length > 0 && Math.min(...lost) <= now.atMs - LOST_MS;
-  const sum = (counts: Record<string, number> = {}): number => Object.values(counts).reduce((all, count) => all + count, 0);
-  const isShort = placements.reduce((all, { instances }) => all + sum(instances), 0) < sum(wanted);
-  if (!isLost && !isShort) return false;
-  return !before || before.nodes !== now.nodes || now.atMs - before.atMs >= AGAIN_MS;
+  if (!wanted) return undefined;
+  const placed = (role: string): number => placements.reduce((sum, { instances }) => sum + (instances ? (instances[role] ?? 0) : 1), 0);
+  const isShort = Object.entries(wanted).some(([role, count]) => placed(role) < count);
+  return isShort || placements.some(({ node }) => lost.has(node)) ? chosen : undefined;
 }
 
-/** Starts what is missing. Nothing that runs is stopped, so all nodes can change at once. */
-export function replacement({ application, placements, releases, scaling }: Application): RolloutDocument {
-  const { version, configuration } = placements[0]!;
-  const roles = Object.values(releases.find((release) => release.version === version)?.descriptor.roles ?? {});
+function chooseRelease({ placements, rollout }: Application, desired: Desired, lost: ReadonlySet<string>): Desired | undefined {
+  const runs = (release: Desired) => (placement: Desired) =>
+    placement.version === release.version && placement.configuration === release.configuration;
+  const live = placements.filter(({ node }) => !lost.has(node));
+  const [first] = placements;
+  // A rollout that could not be taken back from a lost node leaves a version there that has not passed its gate.
+  const isTrusted = placements.every(({ settled }) => settled !== false) && (live.length > 0 || rollout?.state !== 'failed');
+  if (first && isTrusted && placements.every(runs(first))) return { version: first.version, configuration: first.configuration };
+  return live.every(runs(desired)) ? desired : undefined;
+}
+
+/** An attempt is repeated after a pause, and at once when nodes come or go. */
+export function isDue({ rollout }: Application, last: Attempt | undefined, now: Omit<Attempt, 'count'>): boolean {
+  if (!last || last.nodes !== now.nodes) return true;
+  const pauseMs = Math.min(RETRY.firstMs * 2 ** (last.count - 1), RETRY.maxMs);
+  return now.atMs - Math.max(last.atMs, rollout?.endedAtMs ?? 0) >= pauseMs;
+}
+
+/**
+ * Starts what is missing, as far as there is room. Nothing that runs is stopped, so all nodes can change at once. `startMs`: the longest time that a rollout of
+ * this version gave its instances to become healthy.
+ */
+export function replacement({ application, releases }: Application, release: Desired, startMs: number): RolloutDocument {
+  const roles = Object.values(releases.find(({ version }) => version === release.version)?.descriptor.roles ?? {});
   // The last copy of a volume may take some minutes to arrive.
-  const gate = { bakeMs: 0, ...(roles.some(({ volumes }) => volumes) ? { healthyWithinMs: 10 * 60_000 } : {}) };
-  const all = { canary: 0, waveSize: '100%', maxUnavailable: '100%', gate };
-  // A rule may want more instances than there is room for.
-  return { application, version, configuration, user: 'dayu', ...(scaling ? { partly: true } : {}), ...all };
+  const healthyWithinMs = Math.max(startMs, roles.some(({ volumes }) => volumes) ? 10 * 60_000 : 30_000);
+  const all = { canary: 0, waveSize: '100%', maxUnavailable: '100%', gate: { bakeMs: 0, healthyWithinMs, health: 'none' } };
+  return { application, ...release, user: AUTOMATIC_USER, partly: true, ...all };
 }

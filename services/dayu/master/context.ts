@@ -14,6 +14,11 @@ export interface MasterContext {
   nodes(): Promise<PlanFacts['nodes']>;
   /** What a node's agent says of its instances. */
   instancesOn(node: string): Promise<Instance[]>;
+  /** Whether an instance of the application has left a log on the node. */
+  hasLogs(node: string, application: string): Promise<boolean>;
+  isUpgrading(): Promise<boolean>;
+  /** When the cluster was restored from a backup, if it was. */
+  readonly restoredAtMs?: number | undefined;
   /** The cluster's key for secrets. */
   secretKey(): Promise<Uint8Array>;
   /** What the routers are told. */

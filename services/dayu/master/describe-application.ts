@@ -4,9 +4,10 @@ import type { Application } from '../contract.ts';
 import { type Scaling, scalingSchema } from '../scaling-contract.ts';
 import { applications, rollouts } from '../tables.ts';
 import type { MasterContext } from './context.ts';
+import { desiredOf, isHeld } from './desired-state.ts';
 import { readApplication } from './store.ts';
 
-export async function describeApplication({ db, routes }: MasterContext, name: string): Promise<Application> {
+export async function describeApplication({ db, routes, restoredAtMs }: MasterContext, name: string): Promise<Application> {
   const [application, stopped, scaling, shares, domains, routerPorts, closedPorts] = await Promise.all([
     readApplication(db, name),
     isStopped(db, name),
@@ -16,8 +17,12 @@ export async function describeApplication({ db, routes }: MasterContext, name: s
     routes.ports(name),
     routes.closedPorts(name),
   ]);
+  const desired = await desiredOf(db, application);
+  const held = await isHeld(db, application, restoredAtMs);
   return {
     ...application,
+    ...(desired ? { desired } : {}),
+    ...(held ? { held } : {}),
     ...(scaling ? { scaling } : {}),
     ...(stopped ? { stopped } : {}),
     ...(shares ? { shares } : {}),

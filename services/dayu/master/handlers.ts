@@ -16,7 +16,11 @@ import { setDomains } from './ops/set-domains.ts';
 import { setScaling } from './ops/set-scaling.ts';
 import { split } from './ops/split.ts';
 
-export function masterHandlers(context: MasterContext, { onRule = () => {} } = {}): ServiceHandlers<typeof dayuMasterService> {
+/** `onChange`: an application may have fewer instances than it should now. */
+export function masterHandlers(
+  context: MasterContext,
+  { onRule = () => {}, onChange = () => {} } = {},
+): ServiceHandlers<typeof dayuMasterService> {
   const guard = unavailableWhile(isDatabaseAway, 'Postgres');
   const handle = <Request, Reply>(op: (context: MasterContext, request: Request) => Promise<Reply>) =>
     guard((request: Request) => op(context, request));
@@ -32,6 +36,6 @@ export function masterHandlers(context: MasterContext, { onRule = () => {} } = {
     split: handle(split),
     removeReleases: handle(removeReleases),
     setDomains: handle(setDomains),
-    endRollout: handle(endRollout),
+    endRollout: handle((...call: Parameters<typeof endRollout>) => endRollout(...call).finally(onChange)),
   };
 }

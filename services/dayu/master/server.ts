@@ -13,11 +13,11 @@ import {
   DAYU_MASTER_SERVICE,
   dayuAgentService,
   dayuMasterService,
-  type Instance,
   type PlanFacts,
   type RolloutPort,
 } from '../contract.ts';
 import { ensureSecretKey } from '../secrets/secret-key.ts';
+import { isUpgrading } from '../upgrade-mark.ts';
 import { RouterLoads } from './background/follow-load.ts';
 import { replaceLost } from './background/replace-lost.ts';
 import { scaleByRule } from './background/scale-by-rule.ts';
@@ -40,32 +40,35 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
   const { workflows, log = createLogger({ role: DAYU_MASTER_SERVICE }) } = ports;
   return runRole(config, { service: DAYU_MASTER_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, closing }) => {
     const db = await openDatabase({ connectionsMax: CONNECTIONS_MAX });
-    const instancesOn = async (node: string): Promise<Instance[]> => {
-      const agent = kuafu.service(dayuAgentService, `nuwa://${config.cluster}/${DAYU_AGENT_SERVICE}/${node}`);
-      return (await agent.instances({}, { timeoutMs: AGENT_MS_MAX })).instances;
-    };
+    const agentOf = (node: string) => kuafu.service(dayuAgentService, `nuwa://${config.cluster}/${DAYU_AGENT_SERVICE}/${node}`);
+    const soon = { timeoutMs: AGENT_MS_MAX };
     const context: MasterContext = {
       db,
       workflows,
       pangu: await openPangu(),
       nodes: () => listNodes(nuwa),
-      instancesOn,
+      instancesOn: async (node) => (await agentOf(node).instances({}, soon)).instances,
+      hasLogs: async (node, application) => (await agentOf(node).logs({ application }, soon)).instances.length > 0,
+      isUpgrading: () => isUpgrading(nuwa),
+      restoredAtMs: config.restoredAtMs,
       secretKey: () => ensureSecretKey(nuwa),
       routes: new Routes(nuwa),
       log,
     };
     closing(reportMetrics({ db, clock: systemClock, log }));
     let scaling: Loop | undefined;
+    let replacing: Loop | undefined;
+    const replaceNow = (): void => replacing?.wake();
     const scaleNow = (): void => scaling?.wake();
     return {
-      implementations: [implement(dayuMasterService, masterHandlers(context, { onRule: scaleNow }))],
+      implementations: [implement(dayuMasterService, masterHandlers(context, { onRule: scaleNow, onChange: replaceNow }))],
       async begin() {
-        const replacing = replaceLost(context);
+        replacing = replaceLost(context);
         const loads = new RouterLoads(nuwa, { onNews: scaleNow, log });
         scaling = scaleByRule(context, loads);
         const stopping = new AbortController();
-        closing(() => Promise.all([stopping.abort(), replacing.stop(), loads.stop(), scaling?.stop()]));
-        await followService(nuwa, TUBO_SERVICE, { up: replacing.wake, down: replacing.wake, signal: stopping.signal, log });
+        closing(() => Promise.all([stopping.abort(), replacing?.stop(), loads.stop(), scaling?.stop()]));
+        await followService(nuwa, TUBO_SERVICE, { up: replaceNow, down: replaceNow, signal: stopping.signal, log });
         return {};
       },
     };

@@ -1,5 +1,6 @@
 import { currentVersion } from '../../../../services/ace/core/current-version.ts';
 import type { Application, Instance } from '../../../../services/dayu/contract.ts';
+import { countInstances } from '../../../../services/dayu/core/instances.ts';
 import { colors as pc } from '../colors.ts';
 import { renderTable } from '../table.ts';
 import { runtimeOf } from './existing-app.ts';
@@ -22,19 +23,9 @@ export interface AppStatus extends ProcessStatus {
 }
 
 export function appStatus(application: Application, instances: readonly Instance[], address: string): AppStatus {
-  const { application: app, placements, releases } = application;
+  const { application: app } = application;
   const version = currentVersion(application);
-  const { roles } = releases.find((release) => release.version === version)!.descriptor;
-  const healthy = instances.filter((each) => each.application === app && each.state === 'healthy');
-  const processes = Object.fromEntries(
-    Object.keys(roles).map((role): [string, ProcessStatus] => [
-      role,
-      {
-        wanted: sum(placements.map((placement) => (placement.instances ? (placement.instances[role] ?? 0) : 1))),
-        healthy: healthy.filter((each) => each.role === role).length,
-      },
-    ]),
-  );
+  const processes = countInstances(application, instances);
   const all = Object.values(processes);
   return {
     app,

@@ -24,7 +24,7 @@ export async function changeVariables(app: string, changes: readonly string[], o
   try {
     await startWithVariables(before, options);
   } catch (error) {
-    if (before.placements.length === 0) throw error;
+    if (!before.desired) throw error;
     await restoreVariables(before, options);
     throw new Error(`${messageOf(error)}\n${app} has the variables from before again`, { cause: error });
   }
@@ -38,14 +38,14 @@ function assertNoSecret({ application, configuration }: Application, changes: re
   throw new Error(`${name} is a secret of ${application}, so nothing was changed. ${ways}`);
 }
 
-/** Starts an app anew with its newest variables, unless it was stopped. */
+/** Starts an app anew with its newest variables, unless it was removed. */
 export async function startWithVariables(app: Application, { dir, user }: Options): Promise<void> {
-  if (!isStopped(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
+  if (!isRemoved(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
 }
 
-/** By a person. An app whose first start failed runs nowhere either. */
-function isStopped({ placements, rollout }: Application): boolean {
-  return placements.length === 0 && rollout?.state !== 'rolledBack' && rollout?.state !== 'failed';
+/** An app whose first start failed runs nowhere either, nor does one that is scaled to zero. */
+function isRemoved({ placements, desired, rollout }: Application): boolean {
+  return !desired && placements.length === 0 && rollout?.state !== 'rolledBack' && rollout?.state !== 'failed';
 }
 
 async function restoreVariables({ application, configuration }: Application, { dir, user }: Options): Promise<void> {

@@ -129,7 +129,7 @@ function planOf(directory: string, sources: Sources): AppPlan {
 
 /** Of the version that runs, or that ran last. One that was taken back does not count. */
 function descriptorOf(app: Application): Descriptor | undefined {
-  if (app.placements.length === 0 && app.rollout?.state === 'rolledBack') return undefined;
+  if (!app.desired && app.placements.length === 0 && app.rollout?.state === 'rolledBack') return undefined;
   return app.releases.find(({ version }) => version === currentVersion(app))?.descriptor;
 }
 

@@ -1,51 +1,79 @@
 import { systemClock } from '../../../base/clock.ts';
 import { isDatabaseAway } from '../../../base/database.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
-import { type Application, rolloutWorkflowId } from '../../contract.ts';
-import { LOST_MS, needsPlaces, replacement, type Seen } from '../../core/lost-instances.ts';
+import type { Application, Instance } from '../../contract.ts';
+import { automaticRolloutId } from '../../core/automatic-rollouts.ts';
+import { type Attempt, isDue, LOST_MS, releaseToStart, replacement } from '../../core/lost-instances.ts';
 import type { MasterContext } from '../context.ts';
+import { startTimeOf } from '../desired-state.ts';
 import { applications } from '../ops/applications.ts';
 
-const LOOK_EVERY_MS = 1_000;
-/** For this long after a change of the nodes, it looks that often. */
-const UNSETTLED_MS = 4 * LOST_MS;
-const SETTLED_LOOK_MS = 60_000;
+/** While a node may be about to count as lost. */
+const URGENT_MS = 1_000;
+/** While instances are missing, or the cluster is being upgraded. */
+const PENDING_MS = 5_000;
+const SETTLED_MS = 60_000;
+/** When a cluster starts, its nodes may register long after its master. */
+const FIRST_SEEN_MS = 30_000;
 
 /**
- * Starts a rollout for each application that has lost instances with their node. If several masters do so, the first one wins. Wake it when a
- * node comes or goes.
+ * Starts a rollout for each application that has fewer instances than it should, until it has them all. If several masters do so, the first one wins. Wake it
+ * when a node comes or goes, and when a rollout ends.
  */
-export function replaceLost(context: MasterContext): Loop {
-  const downSinceMs = new Map<string, number>();
-  const seen = new Map<string, Seen>();
-  let last = { nodes: '', changedAtMs: 0 };
+export function replaceLost(context: MasterContext, clock = systemClock): Loop {
+  const everUp = new Set<string>();
+  /** When each node that is down counts as lost. */
+  let lostAtMs = new Map<string, number>();
+  const attempts = new Map<string, Attempt>();
+
   const round = async (): Promise<number> => {
     const up = (await context.nodes()).map(({ id }) => id).sort();
-    const now = { nodes: up.join(), atMs: systemClock.nowMs() };
-    if (now.nodes !== last.nodes) last = { nodes: now.nodes, changedAtMs: now.atMs };
-    const all = (await applications(context)).applications as Application[];
-    for (const node of up) downSinceMs.delete(node);
-    for (const { node } of all.flatMap(({ placements }) => placements))
-      if (!up.includes(node) && !downSinceMs.has(node)) downSinceMs.set(node, now.atMs);
-    for (const application of all) {
-      const { application: name, rollout } = application;
-      if (!needsPlaces(application, downSinceMs, seen.get(name), now)) continue;
-      // The workflow of a rollout may have ended without saying so.
-      if (rollout?.state === 'running' && (await context.workflows.isRunning(rollout.workflowId, rollout.runId))) continue;
-      seen.set(name, now);
-      context.log.warn({ application: name }, 'instances.lost');
-      // The same for all masters, and another one after each rollout.
-      const id = rolloutWorkflowId(name, `after-${(rollout?.runId ?? 'none').slice(-8)}`);
-      await context.workflows.startRollout(id, replacement(application));
+    for (const node of up) everUp.add(node);
+    if (await context.isUpgrading()) {
+      lostAtMs.clear();
+      return PENDING_MS;
     }
-    return now.atMs - last.changedAtMs > UNSETTLED_MS ? SETTLED_LOOK_MS : LOOK_EVERY_MS;
+    const all = (await applications(context)).applications as Application[];
+    const now = { nodes: up.join(), atMs: clock.nowMs() };
+    const down = all.flatMap(({ placements }) => placements.map(({ node }) => node)).filter((node) => !up.includes(node));
+    lostAtMs = new Map(down.map((node) => [node, lostAtMs.get(node) ?? now.atMs + (everUp.has(node) ? LOST_MS : FIRST_SEEN_MS)]));
+    const lost = down.filter((node) => lostAtMs.get(node)! <= now.atMs);
+    const wipedOf = wipedNodes(context, up);
+
+    const replace = async (application: Application): Promise<void> => {
+      const { application: name, rollout } = application;
+      // The workflow of a rollout may have ended without saying so.
+      if (rollout?.state === 'running' && (await context.workflows.isRunning(rollout.workflowId, rollout.runId))) return;
+      const release = releaseToStart(application, new Set([...lost, ...(await wipedOf(application))]));
+      if (!release) return void attempts.delete(name);
+      const last = attempts.get(name);
+      if (!isDue(application, last, now)) return;
+      attempts.set(name, { ...now, count: (last?.count ?? 0) + 1 });
+      context.log.warn({ application: name, ...release }, 'instances.lost');
+      const document = replacement(application, release, await startTimeOf(context.db, name, release.version));
+      await context.workflows.startRollout(automaticRolloutId(name, 'after', rollout), document);
+    };
+    await Promise.all(all.map(replace));
+    if (lost.length < down.length) return URGENT_MS;
+    return attempts.size > 0 || lost.length > 0 ? PENDING_MS : SETTLED_MS;
   };
-  return startLoop({
-    name: 'lost-instances',
-    intervalMs: LOOK_EVERY_MS,
-    clock: systemClock,
-    log: context.log,
-    isPassing: isDatabaseAway,
-    round,
-  });
+  return startLoop({ name: 'lost-instances', intervalMs: URGENT_MS, clock, log: context.log, isPassing: isDatabaseAway, round });
+}
+
+/**
+ * Finds the nodes that have lost an application with their disk. A node that still has its logs has not: it has removed the application, or cannot read its
+ * state, so that processes may still run there. Each agent is asked once for its instances.
+ */
+function wipedNodes(context: MasterContext, up: readonly string[]): (application: Application) => Promise<string[]> {
+  const asked = new Map<string, Promise<Instance[]>>();
+  const isWiped = async (node: string, application: string): Promise<boolean> => {
+    if (!asked.has(node)) asked.set(node, context.instancesOn(node));
+    if ((await asked.get(node)!).some((instance) => instance.application === application)) return false;
+    return !(await context.hasLogs(node, application));
+  };
+  return async ({ application, placements, stopped, held }) => {
+    const nodes = stopped || held ? [] : placements.filter(({ node, instances }) => instances && up.includes(node)).map(({ node }) => node);
+    const answers = await Promise.all(nodes.map((node) => isWiped(node, application).catch(() => false)));
+    return nodes.filter((_, i) => answers[i]);
+  };
 }

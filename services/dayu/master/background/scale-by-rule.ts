@@ -4,14 +4,15 @@
  *
  * Every master does this. The id of the workflow is the same for all, so the first one wins.
  */
-import { and, desc, eq, inArray, isNotNull } from 'drizzle-orm';
+import { isNotNull } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
-import { type Application, type Instances, type RolloutDocument, rolloutWorkflowId } from '../../contract.ts';
+import type { Application, Instances, RolloutDocument } from '../../contract.ts';
+import { AUTOMATIC_USER, automaticRolloutId } from '../../core/automatic-rollouts.ts';
 import { wantedInstances } from '../../core/instances.ts';
 import { keptSamples, type Sample, scaledByRequests, wantedByRule } from '../../core/scaling.ts';
 import type { Scaling, ScalingRule } from '../../scaling-contract.ts';
-import { rollouts, applications as table } from '../../tables.ts';
+import { applications as table } from '../../tables.ts';
 import type { MasterContext } from '../context.ts';
 import { describeApplication } from '../describe-application.ts';
 import { ProcessorLoad } from '../processor-load.ts';
@@ -60,7 +61,7 @@ class ApplicationScaler {
     const { scaling = {}, rollout } = application;
     await this.#measure(application, scaling);
     const nowMs = systemClock.nowMs();
-    const runs = application.stopped ? undefined : await this.#runs(application);
+    const runs = runningRelease(application);
     await this.#tellRouters(application.application, runs ? scaledByRequests(scaling) : []);
     if (!runs || !rollout || (await this.#isBusy(application, nowMs))) return;
     const { counts, ...release } = runs;
@@ -71,10 +72,10 @@ class ApplicationScaler {
       const wanted = wantedByRule(rule, current, this.#samples[role] ?? [], nowMs);
       if (wanted !== current) instances[role] = wanted;
     }
-    if (Object.keys(instances).length === 0) return;
+    if (Object.keys(instances).length === 0 || (await this.#waitsForUpgrade(application))) return;
     this.#started = { after: rollout.runId, atMs: nowMs };
     this.#context.log.info({ application: application.application, from: counts, to: instances }, 'instances.scaled');
-    const id = rolloutWorkflowId(application.application, `by-rule-${rollout.runId.slice(-8)}`);
+    const id = automaticRolloutId(application.application, 'by-rule', rollout);
     await this.#context.workflows.startRollout(id, scaledTo(application.application, release, instances));
   }
 
@@ -119,6 +120,13 @@ class ApplicationScaler {
     }
   }
 
+  /** A rollout would move the instances away from a node that the upgrade is restarting. */
+  async #waitsForUpgrade({ placements }: Application): Promise<boolean> {
+    if (!(await this.#context.isUpgrading())) return false;
+    const up = await this.#context.nodes();
+    return placements.some(({ node }) => !up.some(({ id }) => id === node));
+  }
+
   /** A rollout is under way, or the last one did not go well, or a person has to decide which version goes on. */
   async #isBusy({ placements, rollout }: Application, nowMs: number): Promise<boolean> {
     const { workflowId, runId, state, endedAtMs = nowMs } = rollout!;
@@ -127,26 +135,19 @@ class ApplicationScaler {
     if (this.#started?.after === runId && nowMs - this.#started.atMs < AGAIN_MS) return true;
     return new Set(placements.map(({ version }) => version)).size > 1;
   }
+}
 
-  /** What runs, or would run if there were instances; undefined after a removal. */
-  async #runs({ application, releases, placements, scale }: Application) {
-    const [last] = await this.#context.db
-      .select({ state: rollouts.state, facts: rollouts.facts })
-      .from(rollouts)
-      .where(and(eq(rollouts.application, application), inArray(rollouts.state, ['done', 'unchanged', 'removed'])))
-      .orderBy(desc(rollouts.startedAt))
-      .limit(1);
-    if (!last || last.state === 'removed') return undefined;
-    const { release, configuration } = last.facts.deployment;
-    const { version, configuration: configured } = placements[0] ?? { version: release.version, configuration: configuration.version };
-    const descriptor = releases.find((each) => each.version === version)?.descriptor;
-    const counts = descriptor && wantedInstances(descriptor, scale);
-    return counts && { version, configuration: configured, counts };
-  }
+/** What runs, or would run if there were instances; undefined if nothing should run. */
+function runningRelease({ releases, placements, scale, desired, stopped, held }: Application) {
+  if (!desired || stopped || held) return undefined;
+  const { version, configuration } = placements[0] ?? desired;
+  const descriptor = releases.find((each) => each.version === version)?.descriptor;
+  const counts = descriptor && wantedInstances(descriptor, scale);
+  return counts && { version, configuration, counts };
 }
 
 /** Instances that go on running are not touched, so all nodes can change at once. */
 function scaledTo(application: string, release: { version: string; configuration: number }, instances: Instances): RolloutDocument {
   const all = { canary: 0, waveSize: '100%', maxUnavailable: '100%', gate: { bakeMs: 0 } };
-  return { application, ...release, user: 'dayu', instances, partly: true, ...all };
+  return { application, ...release, user: AUTOMATIC_USER, instances, partly: true, ...all };
 }

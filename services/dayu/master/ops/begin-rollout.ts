@@ -1,14 +1,16 @@
-import { and, eq, ne, sql } from 'drizzle-orm';
+import { and, count, eq, gt, ne, sql } from 'drizzle-orm';
 import { inTransaction, type Queryable } from '../../../base/database.ts';
 import { KuafuError } from '../../../kuafu/contract.ts';
 import { DayuError, type Descriptor, type PlanFacts, type Rollout } from '../../contract.ts';
+import { isAutomatic, isOvertaken } from '../../core/automatic-rollouts.ts';
 import { assertScalable, wantedInstances } from '../../core/instances.ts';
 import { plan } from '../../core/planner.ts';
 import { rolesWithPage } from '../../core/rollout.ts';
-import { applications, rollouts } from '../../tables.ts';
+import { applications, placementHistory, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { isStopped } from '../describe-application.ts';
-import { assertApplication, configurationOf, deploymentsOf, placementsOf, releasesOf, scaleOf } from '../store.ts';
+import { isHeld } from '../desired-state.ts';
+import { assertApplication, configurationOf, deploymentsOf, placementsOf, readApplication, releasesOf, scaleOf } from '../store.ts';
 import { endIfDead, type RolloutRun } from './end-dead-rollout.ts';
 
 /** Each attempt removes one dead holder of the lock. There are never many. */
@@ -51,6 +53,12 @@ async function begin(
   if (own) throw new DayuError('RolloutInProgress', `this run has already ended: ${own.state}`, { details: { workflowId } });
 
   const facts = await gather(tx, rollout, nodes);
+  if (isAutomatic({ workflowId, user })) {
+    const now = await readApplication(tx, application);
+    if (isOvertaken({ workflowId, user }, now.rollout) || (await isHeld(tx, now, context.restoredAtMs)))
+      throw new DayuError('InvalidRollout', `${application} has changed since this automatic rollout was started`);
+    facts.failedStarts = await failedStartsOf(tx, application);
+  }
   if (rollout.gate.health?.startsWith('/') && rolesWithPage(facts.deployment.release.descriptor).length === 0)
     throw new DayuError('InvalidRollout', `gate.health names a path, but no role of ${application} ${version} has a port named "http"`);
   if (!facts.wanted) plan(rollout, facts); // throws the same errors as in the workflow
@@ -86,6 +94,18 @@ async function gather(tx: Queryable, rollout: Rollout, nodes: PlanFacts['nodes']
   const facts = { nodes, placements, deployment: deployment!, earlier };
   if (rollout.stop) return facts;
   return { ...facts, ...((await isStopped(tx, application)) ? { stopped: true } : {}), ...(wanted ? { wanted } : {}) };
+}
+
+/** How often each node was the reason for a rollback in the last hour. */
+async function failedStartsOf(tx: Queryable, application: string): Promise<Record<string, number>> {
+  const { node, why, at } = placementHistory;
+  const isCause = sql`starts_with(${why}, 'rolled back: ') and strpos(${why}, ' ' || ${node} || ': ') > 0`;
+  const rows = await tx
+    .select({ node, failures: count() })
+    .from(placementHistory)
+    .where(and(eq(placementHistory.application, application), gt(at, sql`now() - interval '1 hour'`), isCause))
+    .groupBy(node);
+  return Object.fromEntries(rows.map((row) => [row.node, row.failures]));
 }
 
 /** Fails if the holder is still running. */

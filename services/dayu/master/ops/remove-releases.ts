@@ -3,7 +3,8 @@ import { inTransaction, type Queryable } from '../../../base/database.ts';
 import { DayuError } from '../../contract.ts';
 import { releases, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
-import { assertApplication, placementsOf, releasesOf } from '../store.ts';
+import { desiredOf } from '../desired-state.ts';
+import { assertApplication, readApplication, releasesOf } from '../store.ts';
 import { despiteDeadRollout } from './end-dead-rollout.ts';
 
 /** Enough to find two versions, even if a rule has scaled the last one many times. */
@@ -33,7 +34,7 @@ async function remove({ db, log }: MasterContext, { application, keep }: Request
   return { versions, digests: digests.filter((digest) => !used.some((each) => each.digest === digest)) };
 }
 
-/** What nodes run, and what a rollback returns to. Errors: RolloutInProgress. */
+/** What runs or should run, and what a rollback returns to. Errors: RolloutInProgress. */
 async function neededVersions(tx: Queryable, application: string): Promise<Set<string>> {
   const of = eq(rollouts.application, application);
   const [running] = await tx
@@ -48,5 +49,7 @@ async function neededVersions(tx: Queryable, application: string): Promise<Set<s
     .orderBy(desc(rollouts.startedAt))
     .limit(ROLLOUTS_MAX);
   const last = [...new Set(done.map(({ version }) => version))].slice(0, 2);
-  return new Set([...(await placementsOf(tx, application)).map(({ version }) => version), ...last]);
+  const now = await readApplication(tx, application);
+  const desired = await desiredOf(tx, now);
+  return new Set([...[...now.placements, ...(desired ? [desired] : [])].map(({ version }) => version), ...last]);
 }

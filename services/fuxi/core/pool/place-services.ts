@@ -34,6 +34,8 @@ interface Place {
   /** What services can still get on the node. */
   left: Resources;
   instances: Map<string, number>;
+  /** How often instances of the service have lately failed to start there. */
+  failedStarts: number;
 }
 
 /** `present`: by node, what runs now, perhaps of an earlier version. `missing`: by role, how many have no room. */
@@ -41,10 +43,13 @@ export function placeServices(
   pool: Pool,
   roles: readonly ServiceRole[],
   present: Readonly<Record<string, PresentInstances>>,
+  failedStarts: Readonly<Record<string, number>> = {},
 ): { nodes: InstanceCounts; missing: Record<string, number> } {
   const places = [...pool.nodes.values()]
     .filter((node) => !node.leaving)
-    .map((node): Place => ({ node, left: leftFor(node, present[node.id]), instances: new Map() }));
+    .map(
+      (node): Place => ({ node, left: leftFor(node, present[node.id]), instances: new Map(), failedStarts: failedStarts[node.id] ?? 0 }),
+    );
   const missing: Record<string, number> = {};
   for (const role of roles) {
     const change = (place: Place, by: 1 | -1): void => {
@@ -97,6 +102,7 @@ function emptiest(places: readonly Place[], role: ServiceRole): Place | undefine
   return best(
     open,
     (a, b) =>
+      a.failedStarts - b.failedStarts ||
       inRacks.get(a.node.rack)! - inRacks.get(b.node.rack)! ||
       countOf(a, role) - countOf(b, role) ||
       needsRoom(a) - needsRoom(b) ||

@@ -1,7 +1,12 @@
 import { type PresentInstances, placeServices, type ServiceRole } from '../../core/pool/place-services.ts';
 import type { FuxiMaster } from '../master.ts';
 
+interface PlaceRequest {
+  roles: ServiceRole[];
+  present: Record<string, PresentInstances>;
+  failedStarts?: Record<string, number> | undefined;
+}
+
 export function createPlaceServices({ pool }: FuxiMaster) {
-  return async ({ roles, present }: { roles: ServiceRole[]; present: Record<string, PresentInstances> }) =>
-    placeServices(pool, roles, present);
+  return async ({ roles, present, failedStarts }: PlaceRequest) => placeServices(pool, roles, present, failedStarts);
 }

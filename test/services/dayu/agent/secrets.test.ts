@@ -43,6 +43,8 @@ describe('a secret of a service', () => {
     workflows: { isRunning: async () => false, startRollout: async () => {} },
     nodes: async () => [],
     instancesOn: async () => [],
+    hasLogs: async () => true,
+    isUpgrading: async () => false,
     routes: new Routes(node.cluster.cluster.nuwa),
     log: { ...silentLogger, info: (...line: unknown[]) => void logged.push(line) } as typeof silentLogger,
     secretKey: () => ensureSecretKey(node.cluster.cluster.nuwa),

@@ -15,6 +15,9 @@ export interface TestMaster {
   readonly context: MasterContext;
   readonly postgres: TestPostgres;
   nodes: { id: string; rack: string }[];
+  /** Nodes that have lost their disk. */
+  readonly wiped: Set<string>;
+  isUpgrading: boolean;
   /** Run ids that Temporal knows as running. */
   readonly running: Set<string>;
   /** Sizes of packages in Pangu, by digest. */
@@ -40,6 +43,8 @@ export async function withMaster(): Promise<TestMaster> {
     routes: () => new Map([...told].map(([path, value]) => [path, JSON.parse(Buffer.from(value).toString())])),
     postgres,
     nodes: ['node-1', 'node-2', 'node-3'].map((id, i) => ({ id, rack: i < 2 ? 'rack-a' : 'rack-b' })),
+    wiped: new Set(),
+    isUpgrading: false,
     running: new Set(),
     packages: new Map(),
     files: new Map(),
@@ -61,6 +66,8 @@ export async function withMaster(): Promise<TestMaster> {
       },
       nodes: async () => master.nodes,
       instancesOn: async () => [],
+      hasLogs: async (node) => !master.wiped.has(node),
+      isUpgrading: async () => master.isUpgrading,
       secretKey: async () => Buffer.alloc(32),
       routes: new Routes(memoryNuwa(told)),
       log: silentLogger,

@@ -1,0 +1,56 @@
+/** What an application should run. It follows from the table of rollouts, so it outlasts the loss of every placement. */
+import { and, desc, eq, gte, inArray, like, not, or, sql } from 'drizzle-orm';
+import type { Queryable } from '../../base/database.ts';
+import { type Application, type Desired, NOT_REMOVED } from '../contract.ts';
+import { AUTOMATIC_ID, AUTOMATIC_USER } from '../core/automatic-rollouts.ts';
+import { isRemovalUnfinished } from '../core/instances.ts';
+import { rollouts } from '../tables.ts';
+
+/** Rollouts that have deployed their release. */
+export const succeeded = and(inArray(rollouts.state, ['done', 'unchanged']), sql`${rollouts.document}->>'stop' is null`)!;
+const removal = or(eq(rollouts.state, 'removed'), and(eq(rollouts.state, 'failed'), like(rollouts.reason, `${NOT_REMOVED}%`)))!;
+const automatic = and(eq(rollouts.user, AUTOMATIC_USER), sql`${rollouts.workflowId} ~ ${AUTOMATIC_ID.source}`)!;
+
+/**
+ * The release of the last rollout that succeeded. An automatic rollout counts even if it failed, because it only deploys what ran before. Undefined after a
+ * removal, also one that could not reach every node.
+ */
+export async function desiredOf(db: Queryable, application: Application): Promise<Desired | undefined> {
+  const { placements, releases, rollout } = application;
+  // Databases and machines have records of their own, and their workflows remove their placements.
+  if (placements.length === 0 && Object.values(releases[0]?.descriptor.roles ?? {}).some(({ builtIn }) => builtIn)) return undefined;
+  const [last] = await db
+    .select({
+      version: rollouts.version,
+      configuration: sql<number>`(${rollouts.facts}->'deployment'->'configuration'->>'version')::integer`,
+      isRemoval: sql<boolean>`${removal}`,
+    })
+    .from(rollouts)
+    .where(and(eq(rollouts.application, application.application), or(succeeded, removal, automatic)))
+    .orderBy(desc(rollouts.startedAt))
+    .limit(1);
+  if (last && !last.isRemoval) return { version: last.version, configuration: last.configuration };
+  // A first rollout that was aborted leaves its instances running.
+  const kept = placements.find(({ settled }) => settled !== false);
+  return kept && !isRemovalUnfinished(rollout) ? { version: kept.version, configuration: kept.configuration } : undefined;
+}
+
+/** Whether the cluster was restored from a backup, and nobody has started the application since. */
+export async function isHeld(db: Queryable, { application, releases }: Application, restoredAtMs: number | undefined): Promise<boolean> {
+  if (restoredAtMs === undefined || releases.every(({ createdAtMs }) => createdAtMs >= restoredAtMs)) return false;
+  const started = await db
+    .select({ runId: rollouts.runId })
+    .from(rollouts)
+    .where(and(eq(rollouts.application, application), gte(rollouts.startedAt, new Date(restoredAtMs)), succeeded, not(automatic)))
+    .limit(1);
+  return started.length === 0;
+}
+
+/** The longest time that a successful rollout of this version gave its instances to become healthy. */
+export async function startTimeOf(db: Queryable, application: string, version: string): Promise<number> {
+  const [row] = await db
+    .select({ ms: sql<number | null>`max((${rollouts.document}->'gate'->>'healthyWithinMs')::integer)` })
+    .from(rollouts)
+    .where(and(eq(rollouts.application, application), eq(rollouts.version, version), succeeded));
+  return row?.ms ?? 0;
+}

@@ -1,0 +1,29 @@
+/** While a cluster is upgraded, a node in Nuwa says so. Nothing is then moved away from a node that is missing, because the upgrade restarts every node. */
+import { systemClock } from '../base/clock.ts';
+import { unless } from '../base/errors.ts';
+import { silentLogger } from '../base/log.ts';
+import { startLoop } from '../base/loop.ts';
+import type { NuwaClient } from '../nuwa/contract.ts';
+
+const UPGRADE_PATH = '/dayu/upgrade';
+/** The mark has a TTL and no session, which could expire while Nuwa is restarted. A killed upgrade leaves it for this long. */
+const TTL_MS = 120_000;
+
+export async function isUpgrading(nuwa: Pick<NuwaClient, 'get'>): Promise<boolean> {
+  return (await nuwa.get(UPGRADE_PATH).catch(unless('NoNode'))) !== undefined;
+}
+
+export async function whileUpgrading<T>(nuwa: Pick<NuwaClient, 'create' | 'set' | 'delete'>, work: () => Promise<T>): Promise<T> {
+  const mark = async (): Promise<void> => {
+    await nuwa.create(UPGRADE_PATH, new Uint8Array(), { parents: true, ttlMs: TTL_MS }).catch(unless('NodeExists'));
+    await nuwa.set(UPGRADE_PATH, new Uint8Array());
+  };
+  await mark();
+  const renewing = startLoop({ name: 'upgrade-mark', intervalMs: TTL_MS / 6, clock: systemClock, log: silentLogger, round: mark });
+  try {
+    return await work();
+  } finally {
+    await renewing.stop();
+    await nuwa.delete(UPGRADE_PATH).catch(() => {}); // it expires
+  }
+}
