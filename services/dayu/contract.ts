@@ -461,6 +461,14 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
       response: configurationSchema,
       access: { operation: 'write', on: ofApplication },
     }),
+    /**
+     * The configuration with which a version returns in a rollback, and what else changes then, for people. Errors: UnknownApplication, UnknownVersion.
+     */
+    prepareRollback: method({
+      request: z.object({ application: applicationName, version: versionName, user: z.string() }),
+      response: z.object({ configuration: z.int(), changes: z.array(z.string()) }),
+      access: { operation: 'run', on: ofApplication },
+    }),
     /** Sets the rules that change how many instances these roles have; null ends one. Errors: UnknownApplication, InvalidRollout. */
     setScaling: idempotentMethod({
       request: z.object({ application: applicationName, rules: z.record(z.string(), scalingRuleSchema.nullable()) }),

@@ -99,7 +99,12 @@ export function register(program: Command): void {
   alwaysWatching(scale);
   scalingTheWebServer(scale);
   alwaysWatching(
-    addDayuVerb(app, 'rollback', 'return to the version before, or to the one that --to names', 'feitian app rollback shop --to v3'),
+    addDayuVerb(
+      app,
+      'rollback',
+      'return to the version before, or to the one that --to names; bindings and secrets stay',
+      'feitian app rollback shop --to v3',
+    ),
   );
   addDayuVerb(app, 'remove', 'stop an app; `app push` starts it again, with the variables that it had', 'feitian app remove shop').hook(
     'postAction',

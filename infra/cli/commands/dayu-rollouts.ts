@@ -11,9 +11,10 @@ import {
   type RolloutRecord,
   type RolloutResult,
 } from '../../../services/dayu/contract.ts';
+import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
 import { isRunning, runStatus } from '../../temporal/running-workflows.ts';
 import { startRollout } from '../../temporal/start-rollout.ts';
-import { print, printJson, SilentFailure, UsageError } from '../ui/action.ts';
+import { print, printJson, SilentFailure, say, UsageError } from '../ui/action.ts';
 import { duration, list } from '../ui/arguments.ts';
 import { inCluster } from '../ui/cluster.ts';
 import { dayuMasterOf } from '../ui/dayu.ts';
@@ -138,7 +139,7 @@ export function registerRolloutVerbs(dayu: Command): void {
   startVerb(
     dayu,
     'rollback <application>',
-    'undo the running rollout; when none runs, roll out the previous version from the history, with the configuration that it had',
+    'undo the running rollout; when none runs, roll out the previous version with the settings that it had. Secrets and addresses stay',
     'feitian dayu rollback hello --watch',
     'feitian dayu rollback hello --to 1.0.0',
   )
@@ -149,18 +150,21 @@ export function registerRolloutVerbs(dayu: Command): void {
         return { state: await master.application({ application }), ...(await master.history({ application, limit: 1_000 })) };
       });
       const { rollout } = state;
-      if (rollout?.state === 'running' && options.to === undefined && (await stillRuns(rollout, options)))
+      if (rollout?.state === 'running' && options.to === undefined && (await stillRuns(rollout, options))) {
+        say('the nodes return to the version, settings and secrets that they had before this rollout');
         return await tell(application, 'rollback', options);
-      if (options.to === undefined && rollout?.state === 'rolledBack')
+      }
+      if (options.to === undefined && rollout?.state === 'rolledBack' && !isAutomatic(rollout))
         throw new DayuError(
           'UnknownVersion',
           `the last rollout of ${application}, to ${rollout.version}, was already rolled back; to go further back, name a version with --to`,
         );
       const version = options.to ?? versionBefore(state, entries);
-      // It returns with the values that it ran with, since a new value may be what is wrong.
-      const configuration = entries.find((entry) => entry.outcome === 'done' && entry.version === version)?.configuration;
       // The way back must also be open while every version answers with errors.
       const document = rolloutDocument(application, version, { user: options.user, health: 'none' });
+      const request = { application, version, user: document.user ?? 'default' };
+      const { configuration, changes } = await inCluster(options.dir, (member) => dayuMasterOf(member).prepareRollback(request));
+      if (changes.length > 0) say([`${application} returns to ${version}:`, ...changes].join('\n  '));
       await start({ ...document, configuration }, options);
     });
 

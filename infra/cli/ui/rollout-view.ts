@@ -32,6 +32,11 @@ export function describeApplication(status: ApplicationStatus, nowMs: number): s
     `${pc.bold('releases')}\n${releaseTable(releases)}`,
     `${pc.bold('nodes')}\n${nodeTable(status)}`,
   ];
+  const older = [...new Set(status.placements.map((placement) => placement.configuration))].filter(
+    (each) => each !== configuration.version,
+  );
+  if (older.length > 0)
+    parts.push(`Its nodes have configuration ${older.join(' and ')}. The next deploy or restart gives them ${configuration.version}.`);
   const traffic = describeTraffic(status);
   if (traffic) parts.push(traffic);
   if (rollout) parts.push(`${pc.bold('rollout')}\n${describeRollout(rollout, nowMs)}`);

@@ -10,6 +10,7 @@ import { configure } from './ops/configure.ts';
 import { endRollout } from './ops/end-rollout.ts';
 import { history } from './ops/history.ts';
 import { place } from './ops/place.ts';
+import { prepareRollback } from './ops/prepare-rollback.ts';
 import { registerRelease } from './ops/register-release.ts';
 import { removeReleases } from './ops/remove-releases.ts';
 import { setDomains } from './ops/set-domains.ts';
@@ -29,9 +30,10 @@ export function masterHandlers(
     applications: handle(applications),
     application: handle(application),
     configure: handle(configure),
+    prepareRollback: handle(prepareRollback),
     history: handle(history),
     beginRollout: handle(beginRollout),
-    place: handle(place),
+    place: handle((...call: Parameters<typeof place>) => place(...call).finally(call[1].version === undefined ? onChange : undefined)),
     setScaling: handle((...call: Parameters<typeof setScaling>) => setScaling(...call).finally(onRule)),
     split: handle(split),
     removeReleases: handle(removeReleases),

@@ -1,4 +1,4 @@
-import { hasCode } from '../../../../services/base/errors.ts';
+import { hasCode, messageOf } from '../../../../services/base/errors.ts';
 import { Records } from '../../../../services/rds/client.ts';
 import { print, printJson } from '../action.ts';
 import { inCluster, type Membership } from '../cluster.ts';
@@ -49,7 +49,11 @@ async function bindDatabase(app: string, name: string, options: Options): Promis
   const hadOne = variable in before.configuration.values || variable in (before.configuration.secrets ?? {});
   if (json) printJson({ application: app, database: name, variable });
   else print(`${app} has the address of the database ${name} in the secret ${variable}${hadOne ? ', in place of the value before' : ''}`);
-  await startWithVariables(before, options);
+  await startWithVariables(before, options).catch((error) => {
+    if (!before.desired) throw error;
+    const now = `${app} does not use the database ${name} yet. It will from the next push, rollback or change of a variable on`;
+    throw new Error(`${messageOf(error)}\n${now}`, { cause: error });
+  });
 }
 
 /** `my-api` becomes MY_API_URL. */

@@ -1,0 +1,55 @@
+/**
+ * What a rollback changes besides the code. Plain settings return to what the version ran with, since a new value may be what is wrong. Secrets and addresses
+ * stay as they are now: an earlier password may be revoked, and an earlier address leads to a database or service that was replaced.
+ */
+import type { Configuration, Descriptor, Instances } from '../contract.ts';
+import { wantedInstances } from './instances.ts';
+
+type Variables = Omit<Configuration, 'version'>;
+
+const ADDRESS = /^[a-z][a-z0-9+.:-]*:\/\//i;
+
+const isKeptIn = ({ values, secrets = {} }: Variables, name: string): boolean =>
+  Object.hasOwn(secrets, name) || ADDRESS.test(values[name] ?? '');
+
+/** The variables for a version that ran with `earlier`. */
+export function rollbackVariables(earlier: Variables, newest: Variables): Variables {
+  const isKept = (name: string): boolean => isKeptIn(earlier, name) || isKeptIn(newest, name);
+  const values = Object.fromEntries([
+    ...Object.entries(earlier.values).filter(([name]) => !isKept(name)),
+    ...Object.entries(newest.values).filter(([name]) => isKept(name)),
+  ]);
+  return { values, ...(newest.secrets ? { secrets: newest.secrets } : {}) };
+}
+
+/** The names of the variables that differ. A secret that is set to the same text again keeps its encrypted form. */
+export function changedVariables(a: Variables, b: Variables): string[] {
+  const [left, right] = [a, b].map(({ values, secrets }) => ({ ...values, ...secrets }));
+  return Object.keys({ ...left, ...right })
+    .filter((name) => left![name] !== right![name])
+    .sort();
+}
+
+/** One line for each variable that changes from `running` to `next`, and for each that does not return to `earlier`. Secrets and addresses are only named. */
+export function describeVariables({ running, earlier, next }: Record<'running' | 'earlier' | 'next', Variables>): string[] {
+  const changed = changedVariables(running, next);
+  const describe = (name: string): string => {
+    if ([running, earlier, next].some((each) => isKeptIn(each, name)))
+      return `${name} takes the change that was made since the last rollout`;
+    const [from, to] = [running, next].map(({ values }) => (Object.hasOwn(values, name) ? JSON.stringify(values[name]) : 'not set'));
+    return `${name}: ${from} → ${to}`;
+  };
+  const kept = changedVariables(earlier, next).filter((name) => !changed.includes(name));
+  return [...changed.map(describe), ...kept.map((name) => `${name} stays as it is now`)];
+}
+
+/** One line for each role that starts, ends, or gets another number of instances. */
+export function describeRoles(from: Descriptor, to: Descriptor, scale: Instances | undefined): string[] {
+  const [before, after] = [from, to].map((descriptor) => wantedInstances(descriptor, scale));
+  return Object.keys({ ...from.roles, ...to.roles }).flatMap((role) => {
+    if (!Object.hasOwn(to.roles, role)) return `the role ${role} ends`;
+    if (!Object.hasOwn(from.roles, role)) return `the role ${role} starts`;
+    const [was, is] = [before, after].map((counts) => counts?.[role] ?? 'one on each node');
+    return was === is ? [] : `instances of ${role}: ${was} → ${is}`;
+  });
+}

@@ -1,0 +1,61 @@
+import { and, desc, eq } from 'drizzle-orm';
+import { inTransaction, type Queryable } from '../../../base/database.ts';
+import { type Configuration, DayuError } from '../../contract.ts';
+import { changedVariables, describeRoles, describeVariables, rollbackVariables } from '../../core/rollback.ts';
+import { configurations, rollouts } from '../../tables.ts';
+import type { MasterContext, Reply, Request } from '../context.ts';
+import { isStopped } from '../describe-application.ts';
+import { desiredOf, succeeded } from '../desired-state.ts';
+import { assertApplication, configurationOf, deploymentsOf, readApplication } from '../store.ts';
+
+/** Finds or stores the configuration with which a version returns. The newest configuration keeps its values. */
+export async function prepareRollback({ db }: MasterContext, request: Request<'prepareRollback'>): Promise<Reply<'prepareRollback'>> {
+  const { application, version, user } = request;
+  return await inTransaction(db, async (tx) => {
+    await assertApplication(tx, application, { lock: true });
+    const now = await readApplication(tx, application);
+    const newest = await configurationOf(tx, application);
+    const [target] = await deploymentsOf(tx, application, [
+      { version, configuration: (await lastConfiguration(tx, request)) ?? newest.version },
+    ]);
+    if (!target) {
+      const versions = now.releases.map((release) => release.version);
+      throw new DayuError('UnknownVersion', `${application} has no version ${version}; its versions are ${versions.join(', ')}`, {
+        details: { versions },
+      });
+    }
+    const earlier = target.configuration;
+    const next = rollbackVariables(earlier, newest);
+
+    const store = async (): Promise<Configuration> => {
+      const rows = [next, newest].map((each, i) => ({ ...each, application, by: user, version: newest.version + 1 + i }));
+      await tx.insert(configurations).values(rows);
+      return rows[0]!;
+    };
+    const { version: configuration } = [earlier, newest].find((each) => changedVariables(each, next).length === 0) ?? (await store());
+
+    const runs = now.placements.find((placement) => placement.version !== version) ?? now.placements[0] ?? (await desiredOf(tx, now));
+    const [running] = await deploymentsOf(tx, application, runs ? [runs] : []);
+    const returning = changedVariables(next, newest);
+    const changes = [
+      ...describeVariables({ running: running?.configuration ?? newest, earlier, next }),
+      ...(running ? describeRoles(running.release.descriptor, target.release.descriptor, now.scale) : []),
+      ...(!running || (await isStopped(tx, application)) ? [`${application} is stopped, and starts`] : []),
+      ...(returning.length > 0
+        ? [`the next deploy, push or restart uses the newer ${returning.join(', ')} again, unless you change that`]
+        : []),
+    ];
+    return { configuration, changes };
+  });
+}
+
+/** The configuration that the version had in its last successful rollout. */
+async function lastConfiguration(tx: Queryable, { application, version }: Request<'prepareRollback'>): Promise<number | undefined> {
+  const [last] = await tx
+    .select({ facts: rollouts.facts })
+    .from(rollouts)
+    .where(and(eq(rollouts.application, application), eq(rollouts.version, version), succeeded))
+    .orderBy(desc(rollouts.startedAt))
+    .limit(1);
+  return last?.facts.deployment.configuration.version;
+}
