@@ -108,7 +108,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const backups = startReportingBackups({ nuwa: member.nuwa, client, log });
   const cleaning = [
     startCaringForDatabases({ nuwa: member.nuwa, kuafu: member.kuafu, pangu, client, log }),
-    startCaringForMachines({ nuwa: member.nuwa, kuafu: member.kuafu, client, log }),
+    startCaringForMachines({ nuwa: member.nuwa, kuafu: member.kuafu, dayuMaster, client, log }),
     startRemedies({ shennong, client, log }),
     startDailyOssWork({ ossWork, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),

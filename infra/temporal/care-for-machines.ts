@@ -1,27 +1,39 @@
 import { WorkflowExecutionAlreadyStartedError } from '@temporalio/client';
 import { systemClock } from '../../services/base/clock.ts';
+import { unless } from '../../services/base/errors.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { createMetrics } from '../../services/base/metrics.ts';
+import { isUpgrading } from '../../services/dayu/client.ts';
+import type { dayuMasterService } from '../../services/dayu/contract.ts';
 import { careFacts, Machines } from '../../services/ecs/client.ts';
-import { kindOf, type Machine, type Quotas } from '../../services/ecs/contract.ts';
+import { applicationOf, kindOf, type Machine, type Quotas } from '../../services/ecs/contract.ts';
 import { CARES, type Care, careOf } from '../../services/ecs/core/care.ts';
 import { RESOURCES, useOf } from '../../services/ecs/core/quota.ts';
 import { MACHINE_RECORD_METRICS } from '../../services/ecs/metrics.ts';
 import { CARE_WORKFLOW, machineWorkflowId } from '../../services/ecs/work-contract.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
+import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { Care as Services } from './care-for-databases.ts';
 
 const LOOK_EVERY_MS = 2_000;
 const WITHOUT_MACHINES_MS = 15_000;
 
 /** Reports the machines, and starts the workflow `ecsCare` for those that need it. All workers do this. */
-export function startCaringForMachines(services: Omit<Services, 'pangu'>): Loop {
-  const { nuwa, client, log } = services;
+export function startCaringForMachines(services: Omit<Services, 'pangu'> & { dayuMaster: ServiceClient<typeof dayuMasterService> }): Loop {
+  const { nuwa, dayuMaster, client, log } = services;
   const report = createReport();
   /** By id. `dueMs`: when the workflow is started next. */
   let needs = new Map<string, { care: Care; dueMs: number }>();
 
-  const start = async ({ name }: Machine, care: string): Promise<boolean> => {
+  /** An upgrade restarts every node, and the machines of a restored cluster wait for its operator. */
+  const mayBoot = async (name: string): Promise<boolean> => {
+    if (await isUpgrading(nuwa)) return false;
+    const service = await dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));
+    return !service?.held;
+  };
+
+  const start = async ({ name }: Machine, care: Care): Promise<boolean> => {
+    if ((care === 'failOver' || care === 'retryBoot') && !(await mayBoot(name))) return false;
     const options = { taskQueue: FEITIAN_QUEUE, workflowId: machineWorkflowId(name), staticSummary: `${care} ${name}` };
     try {
       await client.workflow.start(CARE_WORKFLOW, { ...options, args: [{ machine: name, user: 'ecs' }] });

@@ -1,24 +1,35 @@
 /** Workers start this for a machine that needs care. It looks again under the lock, because the need may have passed. */
-import { isCancellation } from '@temporalio/workflow';
+import { isCancellation, patched } from '@temporalio/workflow';
 import { reasonOf } from '../../services/base/errors.ts';
-import { careOf } from '../../services/ecs/core/care.ts';
+import { careOf, FAILOVER_FAILED } from '../../services/ecs/core/care.ts';
 import { type MachineResult, plainSchema } from '../../services/ecs/work-contract.ts';
 import { rootOf } from '../root-of.ts';
 import { type MachineSteps, withMachine } from './machine-steps.ts';
 import { moveLive, settle } from './migrate.ts';
+
+/** Before this patch, a failover whose keeper did not start was not repeated. */
+const RETRIES_BOOT = 'care-retries-boot';
 
 export function ecsCare(document: unknown): Promise<MachineResult> {
   return withMachine(plainSchema, document, async (steps) => {
     const { name, node } = steps.machine;
     const facts = await steps.look();
     const among = (other: string): boolean => other !== node;
-    switch (careOf(steps.machine, facts)) {
+    let care = careOf(steps.machine, facts);
+    if (care === 'retryBoot' && !patched(RETRIES_BOOT)) care = careOf({ ...steps.machine, stuck: 'unknown' }, facts);
+    switch (care) {
       case 'failOver':
-        return await orStuck(steps, 'its node is lost, and it cannot start elsewhere', async () => {
+        return await orStuck(steps, FAILOVER_FAILED, async () => {
           const place = await steps.choosePlace({ among });
           // It does not wait for the boot, so that the next failover is not kept waiting.
           await steps.boot(place, { waits: false });
           return `${name} boots on ${place.node}, because ${node} is lost`;
+        });
+      case 'retryBoot':
+        return await orStuck(steps, FAILOVER_FAILED, async () => {
+          const place = await steps.choosePlace({ among }).catch(() => steps.choosePlace({ stays: true }));
+          await steps.boot(place, { waits: false });
+          return `${name} boots on ${place.node}, because it did not start on ${node}`;
         });
       case 'evacuate':
         return await orStuck(steps, `it stays on ${node}, which is drained`, () => moveLive(steps, facts, among));

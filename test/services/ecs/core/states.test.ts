@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { GIB, type Machine } from '../../../../services/ecs/contract.ts';
-import { type CareFacts, careOf } from '../../../../services/ecs/core/care.ts';
+import { type CareFacts, careOf, FAILOVER_FAILED } from '../../../../services/ecs/core/care.ts';
 import { problemsOf, stateOf } from '../../../../services/ecs/core/findings.ts';
 import { assertQuotas, useOf } from '../../../../services/ecs/core/quota.ts';
 import type { KeeperStatus } from '../../../../services/ecs/keeper-contract.ts';
@@ -14,6 +14,8 @@ describe('care', () => {
     ['its node is lost', {}, { up: ['n2'], keepers: [] }, 'failOver'],
     ['its node is lost while it is being made', { phase: 'creating' }, { up: [], keepers: [] }, undefined],
     ['its node is lost after it was stopped', { wanted: 'stopped', node: undefined }, { up: [], keepers: [] }, undefined],
+    ['its keeper did not start on the node that a failover chose', { stuck: `${FAILOVER_FAILED}: boom` }, { keepers: [] }, 'retryBoot'],
+    ['its lost node is back with its keeper', { stuck: `${FAILOVER_FAILED}: no room` }, {}, 'settle'],
     ['it has shut itself down', { wanted: 'stopped' }, {}, 'release'],
     ['the node of a vm is drained', {}, { drained: ['n1'] }, 'evacuate'],
     ['the node of a container is drained', { engine: 'container' }, { drained: ['n1'] }, undefined],
