@@ -1,3 +1,5 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { releaseHello } from '../../infra/demo/hello-releases.ts';
 import type { Instance, Instances } from '../../services/dayu/contract.ts';
@@ -124,5 +126,22 @@ export const serviceInstancesSuite = (cluster: () => TestCluster) =>
       expect(await run('scale', 'hello', 'web=1', '--wait')).toContain('done');
       expect(await pids()).toHaveLength(1);
       expect(await run('logs', 'hello', '-n', '1')).toMatch(/\S/);
+    });
+
+    it('come back by themselves when the replacement of the only one has failed, and `dayu status` says so until then', async () => {
+      const blocker = join(test.dir, 'blocks-start');
+      const command = ['sh', '-c', '[ ! -e "$0" ] && exec node server.mjs', blocker];
+      await releaseHello(test, '4.1.0', {}, { instances: 1, command });
+      await resultOf(await test.rollOut('4.1.0', { gate: { bakeMs: 0 } }));
+      const [lost] = Object.keys(await placed());
+      await writeFile(blocker, '');
+      await test.cluster.holdNode(lost!);
+      const service = () => test.dayuMaster.application({ application: 'hello' });
+      await expect.poll(service, { timeout: 120_000 }).toMatchObject({ placements: [], rollout: { state: 'rolledBack' } });
+      expect((await feitian(['dayu', 'status', '--dir', test.dir])).stdout).toContain('hello has 0 of 1 instances of web healthy');
+      await rm(blocker);
+      await test.cluster.releaseNode(lost!);
+      await expect.poll(service, { timeout: 120_000 }).toMatchObject({ rollout: { state: 'done' } });
+      expect(Object.values(await serving())).toEqual([1]);
     });
   });

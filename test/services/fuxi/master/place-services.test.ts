@@ -27,6 +27,11 @@ describe('instances of a service', () => {
     expect(placed(cluster(), web(7))).toEqual({ a1: 2, a2: 1, b1: 1, b2: 1, c1: 1, c2: 1 });
   });
 
+  test('go to the nodes where they have failed to start least often', () => {
+    const failedStarts = { a1: 2, a2: 2, b1: 2, b2: 1, c1: 2, c2: 2 };
+    expect(placeServices(cluster(), [web(1)], {}, failedStarts).nodes).toEqual({ b2: { web: 1 } });
+  });
+
   test('stay where they are when others come or go', () => {
     const present = { a2: running(1), b2: running(2) };
     expect(placed(cluster(), web(4), present)).toEqual({ a2: 1, b2: 2, c1: 1 });
