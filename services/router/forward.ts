@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { joinSockets } from '../base/join-sockets.ts';
 import type { Failure } from './attempt.ts';
+import { copyCancelRequest } from './cancel-requests.ts';
 import type { Instance } from './core/services.ts';
 import { CONNECT_MS_MAX } from './pools.ts';
 
@@ -11,8 +12,12 @@ export const TCP_OPTIONS = { allowHalfOpen: true, noDelay: true, keepAlive: true
 /** Unlike an ordinary end, a reset tells the other side that it has not got everything. */
 export const cut = (socket: Socket): unknown => socket.resetAndDestroy();
 
-/** Connects the TCP connection of a client to an instance. @returns when both connections have ended, or with the failure if there was none to the instance */
-export async function forward(near: Socket, { host, port }: Instance): Promise<Failure | undefined> {
+/**
+ * Connects the TCP connection of a client to an instance. `others`: where the client may have another connection.
+ *
+ * @returns when both connections have ended, or with the failure if there was none to the instance
+ */
+export async function forward(near: Socket, { host, port }: Instance, others: () => Iterable<Instance>): Promise<Failure | undefined> {
   const far = connect({ host, port, ...TCP_OPTIONS });
   const leave = (): unknown => far.destroy(new Error('the client has left'));
   near.once('close', leave);
@@ -25,6 +30,7 @@ export async function forward(near: Socket, { host, port }: Instance): Promise<F
     near.off('close', leave);
   }
   joinSockets(near, far, cut);
+  copyCancelRequest(near, far, others);
   await Promise.all([near, far].map((side) => new Promise((resolve) => side.once('close', resolve))));
   return undefined;
 }

@@ -67,6 +67,7 @@ export class Router {
   readonly #frozen = new Frozen();
   readonly #changes = new EventEmitter<{ change: [] }>().setMaxListeners(0);
   readonly #tunnels = new Set<Duplex>();
+  readonly #forwarded = new Map<Socket, Instance>();
   readonly #metrics = createMetrics(ROUTER_METRICS);
   readonly #untell: () => void;
   #requests = 0;
@@ -158,7 +159,9 @@ export class Router {
     const send = async (instance: Instance): Promise<Failure | undefined> => {
       const look = (): unknown => isReplaced(instance, service) && cut(socket);
       this.#changes.on('change', look);
-      const failure = await forward(socket, instance);
+      this.#forwarded.set(socket, instance);
+      const failure = await forward(socket, instance, () => this.#besides(instance, service));
+      this.#forwarded.delete(socket);
       this.#changes.off('change', look);
       return failure;
     };
@@ -172,6 +175,15 @@ export class Router {
     this.#tunnels.delete(socket);
     if (problem) cut(socket);
     this.#count(service, delivery, problem?.status ?? 101);
+  }
+
+  /** The other instances of a service, also those that have left it and still have TCP connections, such as a standby that has fallen behind. */
+  #besides(instance: Instance, { application, role, instances }: Service): Instance[] {
+    const addressOf = ({ host, port }: Instance): string => `${host}:${port}`;
+    const connected = [...this.#forwarded.values()].filter((each) => each.application === application && each.role === role);
+    const byAddress = new Map([...instances, ...connected].map((each) => [addressOf(each), each]));
+    byAddress.delete(addressOf(instance));
+    return [...byAddress.values()];
   }
 
   async #deliver(service: Service | undefined, delivery: Delivery): Promise<Problem | undefined> {

@@ -38,7 +38,7 @@ async function addInstance(
   name: string,
   serve: (socket: Socket) => void,
   { primary, role = 'sql' }: { primary?: boolean; role?: string } = {},
-): Promise<{ say(primary: boolean): Promise<void> }> {
+): Promise<{ say(primary: boolean): Promise<void>; leave(): Promise<void> }> {
   const server = createServer({ allowHalfOpen: true }, (socket) => serve(socket.on('error', () => {})));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   harness.onClose(() => server.close());
@@ -47,7 +47,7 @@ async function addInstance(
     attributes: { application: 'orders', role, ...(isPrimary === undefined ? {} : { primary: isPrimary }) },
   });
   const registration = await nuwa.register(`orders-${role}`, name, info());
-  return { say: (isPrimary) => registration.update(info(isPrimary)) };
+  return { say: (isPrimary) => registration.update(info(isPrimary)), leave: () => registration.unregister() };
 }
 
 /** Says its name, and then repeats what it gets. */
@@ -71,6 +71,67 @@ async function askWho(): Promise<string> {
 
 /** Waits until the router has the port, and knows the instance. */
 const reaches = (name: string): Promise<void> => eventually(async () => expect(await askWho()).toBe(name));
+
+describe('a cancel request of a Postgres client', () => {
+  const message = (code: number, ...rest: number[]): Buffer =>
+    Buffer.from(Uint32Array.of(8 + 4 * rest.length, code, ...rest).buffer).swap32();
+  const [TLS, GSSAPI, STARTUP] = [message(80_877_103), message(80_877_104), message(196_608, 0)];
+  const cancel = (keyWords: number): Buffer => message(80_877_102, 4711, ...Array<number>(keyWords).fill(7));
+
+  /** Refuses encryption, answers a startup message with its name, and ends the connection at a cancel request. */
+  async function addServer(name: string) {
+    const cancels: Buffer[] = [];
+    const registered = await addInstance(name, (socket) => {
+      let got = Buffer.alloc(0);
+      socket.on('end', () => socket.end(name));
+      socket.on('data', (chunk) => {
+        got = Buffer.concat([got, chunk]);
+        if (got.length < 8 || got.length < got.readUInt32BE()) return;
+        if (got.length >= 16) {
+          cancels.push(got);
+          socket.destroySoon();
+        } else socket.write(got.equals(STARTUP) ? name : 'N');
+        got = Buffer.alloc(0);
+      });
+    });
+    await reaches(name);
+    return { ...registered, cancels };
+  }
+
+  /** Resolves when the router has ended the connection. */
+  async function send(request: Buffer, before: Buffer[] = []): Promise<void> {
+    const socket = open().setNoDelay();
+    for (const each of before) {
+      socket.write(each);
+      await once(socket, 'data');
+    }
+    await new Promise((written) => socket.write(request.subarray(0, 5), written));
+    socket.write(request.subarray(5));
+    await once(socket.resume(), 'end');
+    socket.end();
+  }
+
+  test.each([
+    ['at once', cancel(1), []],
+    ['after requests for encryption', cancel(1), [GSSAPI, TLS]],
+    ['with a long key', cancel(8), [TLS]],
+  ])('reaches every instance once, before its connection ends: %s', async (_, request, before) => {
+    const servers = [await addServer('a'), await addServer('b'), await addServer('c')];
+    await send(request, before);
+    expect(servers.map(({ cancels }) => cancels)).toEqual([[request], [request], [request]]);
+  });
+
+  test('reaches an instance that gets no new connections, but still has one', async () => {
+    const behind = await addServer('a');
+    const session = open();
+    session.write(STARTUP);
+    await once(session, 'data');
+    await behind.leave();
+    await addServer('b');
+    await send(cancel(1));
+    expect(behind.cancels).toEqual([cancel(1)]);
+  });
+});
 
 describe('a TCP connection', () => {
   test('goes to an instance, and each side can finish before the other', async () => {

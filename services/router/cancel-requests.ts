@@ -1,0 +1,33 @@
+/**
+ * A Postgres client cancels a query through a new connection, which may lead to another instance than its first one, and even through another router. So the
+ * router gives each cancel request to all instances. The request has a secret key, and those that do not know it ignore it.
+ */
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { findCancelRequest } from './core/cancel-request.ts';
+import type { Instance } from './core/services.ts';
+import { CONNECT_MS_MAX } from './pools.ts';
+
+/** Watches the first bytes of `near`, which is joined to `far`. `others`: the instances that get a copy. */
+export function copyCancelRequest(near: Socket, far: Socket, others: () => Iterable<Instance>): void {
+  let start = Buffer.alloc(0);
+  const onData = async (chunk: Buffer): Promise<void> => {
+    start = Buffer.concat([start, chunk]);
+    const request = findCancelRequest(start);
+    if (request === 'incomplete') return;
+    near.off('data', onData);
+    if (!request) return;
+    // The end of the connection tells the client that its next query is safe from the request.
+    far.unpipe(near);
+    await Promise.all([...others()].map((instance) => send(request, instance)));
+    far.pipe(near);
+  };
+  near.on('data', onData);
+}
+
+/** Resolves when the instance has closed the connection, or has failed. */
+async function send(request: Uint8Array, { host, port }: Instance): Promise<void> {
+  const socket = connect({ host, port, signal: AbortSignal.timeout(CONNECT_MS_MAX) });
+  socket.resume().write(request);
+  await once(socket, 'close').catch(() => {});
+}
