@@ -1,5 +1,5 @@
 /**
- * What a disk can be used for follows from its bytes. A virtual machine needs BIOS boot code. A container needs an ext4 file system.
+ * What a disk can be used for follows from its bytes. A virtual machine needs BIOS boot code. A container needs a root file system of ext4.
  *
  * A container grows its file system and leaves the partition table as it is. So a file system may be larger than its partition, and
  * the backup of a GPT may be gone.
@@ -7,16 +7,12 @@
  * A core does not wait, so it yields the ranges that it wants to read. `findLayout` (../images.ts) reads them.
  */
 import { EcsError } from '../contract.ts';
+import { ext4Bytes, type Range, SUPERBLOCK, textOf, topNames, viewOf } from './ext4.ts';
 
 export interface DiskLayout {
   isBootable: boolean;
   /** The root file system, with the size that its superblock states. */
   root?: Range;
-}
-
-interface Range {
-  offset: number;
-  bytes: number;
 }
 
 type Reading<Result> = Generator<Range, Result, Uint8Array>;
@@ -28,7 +24,13 @@ export const MBR = { tableAt: 446, signatureAt: 510, signature: 0xaa55 };
 const [EXTENDED_TYPES, GPT_TYPE] = [[0x05, 0x0f, 0x85], 0xee];
 /** Linux uses no more partitions of a disk. */
 const PARTITIONS_MAX = 256;
-const SUPERBLOCK = { offset: 1024, bytes: 1024 };
+/** The signatures of btrfs, XFS, LVM and LUKS. */
+const OTHER_VOLUMES = [
+  { offset: 0x10040, magic: '_BHRfS_M' },
+  { offset: 0, magic: 'XFSB' },
+  { offset: 512, magic: 'LABELONE' },
+  { offset: 0, magic: 'LUKS' },
+];
 /** The beginning of a disk up to the end of a superblock. */
 export const HEAD_BYTES = SUPERBLOCK.offset + SUPERBLOCK.bytes;
 
@@ -50,16 +52,44 @@ export function* inspectDisk(size: number): Reading<DiskLayout> {
   const partitions = entries.some(({ type }) => type === GPT_TYPE) ? yield* gptPartitions(size) : yield* mbrPartitions(entries, size);
   for (const partition of partitions) whole(partition, size, 'a partition');
   const isBootable = !isZero(first, 0, BOOT_CODE_BYTES);
-  for (const { offset, bytes } of partitions.sort((a, b) => b.bytes - a.bytes)) {
-    const root = yield* ext4At(offset, size);
-    // A kernel does not mount a file system that is larger than its partition.
-    if (root) return { isBootable: isBootable && root.bytes <= bytes, root: whole(root, size, 'its file system') };
-  }
+  const found = yield* findRoot(
+    partitions.sort((a, b) => b.bytes - a.bytes),
+    size,
+  );
+  // A kernel does not mount a file system that is larger than its partition.
+  if (found) return { isBootable: isBootable && !found.hasGrown, root: whole(found.root, size, 'its file system') };
   if (isBootable) return { isBootable };
   throw new EcsError(
     'BadImage',
-    'it has no BIOS boot code for a virtual machine and no ext4 partition for a container; use an image that boots without UEFI',
+    'it has no BIOS boot code for a virtual machine and no root partition of ext4 for a container; use an image that boots without UEFI',
   );
+}
+
+/**
+ * The first ext4 file system that has /etc, or that a container has grown. One with other files is /boot, /home or the like. One whose files tell nothing counts
+ * only if the root can't be elsewhere.
+ */
+function* findRoot(partitions: Range[], size: number): Reading<{ root: Range; hasGrown: boolean } | undefined> {
+  let guess: Range | undefined;
+  let hasOtherVolume = false;
+  for (const partition of partitions) {
+    const readPart = function* ({ offset, bytes }: Range): Reading<DataView | undefined> {
+      return offset + bytes <= partition.bytes ? yield* read({ offset: partition.offset + offset, bytes }, size) : undefined;
+    };
+    const root = yield* ext4At(partition.offset, size);
+    if (root) {
+      const hasGrown = root.bytes > partition.bytes;
+      const names = (yield* topNames(readPart)) ?? [];
+      if (hasGrown || names.includes('etc')) return { root, hasGrown };
+      if (names.every((name) => ['.', '..', 'lost+found'].includes(name))) guess ??= root;
+      continue;
+    }
+    for (const { offset, magic } of OTHER_VOLUMES) {
+      const bytes = yield* readPart({ offset, bytes: magic.length });
+      hasOtherVolume ||= bytes !== undefined && textOf(bytes, 0, magic.length) === magic;
+    }
+  }
+  return guess && !hasOtherVolume ? { root: guess, hasGrown: false } : undefined;
 }
 
 type MbrEntry = Range & { type: number };
@@ -98,7 +128,7 @@ function* mbrPartitions(entries: MbrEntry[], size: number): Reading<Range[]> {
 function* gptPartitions(size: number): Reading<Range[]> {
   const header = yield* read({ offset: SECTOR_BYTES, bytes: SECTOR_BYTES }, size);
   const [count, entryBytes] = [Math.min(header.getUint32(80, true), PARTITIONS_MAX), header.getUint32(84, true)];
-  const isGpt = String.fromCharCode(...new Uint8Array(header.buffer, header.byteOffset, 8)) === 'EFI PART';
+  const isGpt = textOf(header, 0, 8) === 'EFI PART';
   if (!isGpt || entryBytes < 128 || entryBytes > 4096)
     throw new EcsError('BadImage', 'its GPT partition table is damaged, or its sectors do not have 512 bytes');
   const table = yield* read({ offset: uint64(header, 72) * SECTOR_BYTES, bytes: count * entryBytes }, size);
@@ -117,15 +147,6 @@ function* ext4At(offset: number, size: number): Reading<Range | undefined> {
   return bytes === undefined ? undefined : { offset, bytes };
 }
 
-/** The size of the file system, if this is a superblock of ext2, ext3 or ext4. Its magic number has only 16 bits, so more is checked. */
-function ext4Bytes(superblock: DataView): number | undefined {
-  const field = (at: number): number => superblock.getUint32(at, true);
-  const [blockShift, revision, is64Bit] = [field(0x18), field(0x4c), (field(0x60) & 0x80) !== 0];
-  const blocks = field(0x04) + (is64Bit ? field(0x150) * 2 ** 32 : 0);
-  const isExt4 = superblock.getUint16(0x38, true) === 0xef53 && blockShift <= 6 && revision <= 1 && blocks > 0;
-  return isExt4 ? blocks * (1024 << blockShift) : undefined;
-}
-
 function* read(range: Range, size: number): Reading<DataView> {
   const bytes = yield whole(range, size, 'its partition table');
   if (bytes.length < range.bytes) throw new EcsError('BadImage', `it is cut off at byte ${range.offset + bytes.length}; copy it again`);
@@ -138,7 +159,6 @@ function whole(range: Range, size: number, what: string): Range {
   return range;
 }
 
-const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 const uint64 = (view: DataView, at: number): number => Number(view.getBigUint64(at, true));
 const isZero = (view: DataView, at: number, length: number): boolean =>
   new Uint8Array(view.buffer, view.byteOffset + at, length).every((byte) => byte === 0);

@@ -1,8 +1,13 @@
-import { expect, test } from 'vitest';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { hasCode } from '../../../services/base/errors.ts';
 import { seededRandom } from '../../../services/base/random.ts';
 import { MIB } from '../../../services/ecs/contract.ts';
 import { findLayout } from '../../../services/ecs/images.ts';
+import { skipWithout } from '../../helpers/programs.ts';
 import { seeds } from '../../helpers/seeds.ts';
 import { bareExt4, withBootCode, withExt4, withGpt, withTable } from './disk-layout-samples.ts';
 
@@ -43,6 +48,46 @@ test.each([
   ['a GPT without its header', gptDisk().fill(0, 512, 1024), 'damaged'],
 ])('%s is refused', async (_, disk, reason) => {
   await expect(layout(disk)).rejects.toMatchObject({ code: 'BadImage', message: expect.stringContaining(reason) });
+});
+
+describe.skipIf(skipWithout('mke2fs', 'the choice of a root partition'))('of a small and a large partition', () => {
+  const [small, large] = [at(1, 2), at(3, 5)];
+  type Content = (disk: Buffer, partition: typeof small) => void;
+
+  /** A real file system with these directories. */
+  const ext =
+    (names: string[], ...options: string[]): Content =>
+    (disk, { offset, bytes }) => {
+      const directory = mkdtempSync(join(tmpdir(), 'feitian-test-layout-'));
+      onTestFinished(() => rmSync(directory, { recursive: true }));
+      const [files, image] = [join(directory, 'files'), join(directory, 'image')];
+      for (const name of ['', ...names]) mkdirSync(join(files, name));
+      execFileSync('mke2fs', ['-q', '-t', 'ext4', '-d', files, ...options, image, `${bytes / 1024}k`], { stdio: 'ignore' });
+      readFileSync(image).copy(disk, offset);
+    };
+  const signature =
+    (text: string, position: number): Content =>
+    (disk, { offset }) =>
+      void disk.write(text, offset + position);
+  const [boot, system] = [ext(['grub2', 'loader']), ext(['bin', 'etc', 'usr'])];
+
+  test.each<[string, Content, Content, typeof small | undefined]>([
+    ['/boot beside btrfs is no root', boot, signature('_BHRfS_M', 0x10040), undefined],
+    ['/boot beside an unknown file system is no root', boot, () => {}, undefined],
+    ['an empty one beside btrfs is no root', ext([]), signature('_BHRfS_M', 0x10040), undefined],
+    ['an empty one beside XFS is no root', ext([]), signature('XFSB', 0), undefined],
+    ['an empty one beside LVM is no root', ext([]), signature('LABELONE', 512), undefined],
+    ['a large /home beside XFS is no root', signature('XFSB', 0), ext(['ann']), undefined],
+    ['the root may follow /boot', boot, system, large],
+    ['the root may be smaller than /home', system, ext(['ann']), small],
+    ['the root may be smaller than data on XFS', ext(['etc'], '-b', '4096'), signature('XFSB', 0), small],
+    ['the root may lack extents, as ext3 does', ext(['etc'], '-O', '^extent,^64bit'), ext(['ann']), small],
+  ])('%s', async (_, first, second, root) => {
+    const disk = withBootCode(withGpt(empty(), [small, large]));
+    first(disk, small);
+    second(disk, large);
+    expect(await layout(disk)).toEqual({ isBootable: true, root });
+  });
 });
 
 test('a chain of logical partitions that runs in a circle ends', async () => {
