@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
 import { runProgram } from '../base/run-program.ts';
 import { type Engine, MIB } from './contract.ts';
-import { acceleratorOf, QEMU } from './core/qemu-arguments.ts';
+import { acceleratorOf, QEMU, V3_MODEL_SUFFIX } from './core/qemu-arguments.ts';
+import { USER_NAMESPACE_SETTINGS, whyNoUserNamespaces } from './core/user-namespaces.ts';
 import { isRoot, NAMESPACES, TOOLS_PATH } from './keeper/sandbox.ts';
 import type { NodeAbilities } from './keeper-contract.ts';
 
@@ -50,7 +51,7 @@ export async function probeNode(): Promise<NodeAbilities> {
 /** Two nodes with the same model give a guest the same devices and processor. */
 export async function modelOf(engine: Engine): Promise<string> {
   const version = /\d+\.\d+/.exec((await run(QEMU, '--version')).stdout)?.[0];
-  if (engine !== 'kvm') return `QEMU ${version}`;
+  if (engine !== 'kvm') return `QEMU ${version}${V3_MODEL_SUFFIX}`;
   const processor = (await readFile('/proc/cpuinfo', 'utf8')).split('\n\n')[0]!.match(/^(vendor_id|cpu family|model|flags)\s*:.*$/gm);
   return `QEMU ${version}, processor ${createHash('sha256').update(String(processor)).digest('hex').slice(0, 12)}`;
 }
@@ -76,8 +77,14 @@ const deviceProblem = (path: string): Promise<string | undefined> =>
 const namespacesProblem = (): Promise<string | undefined> =>
   run('unshare', ...NAMESPACES, 'true').then(
     () => undefined,
-    (error) => `Tubo may not make namespaces (${messageOf(error)})`,
+    async (error) =>
+      (isRoot ? undefined : whyNoUserNamespaces(await userNamespaceSettings())) ?? `Tubo may not make namespaces (${messageOf(error)})`,
   );
+
+async function userNamespaceSettings(): Promise<Record<string, string | undefined>> {
+  const read = (name: string) => readFile(`/proc/sys/${name.replaceAll('.', '/')}`, 'utf8').catch(() => undefined);
+  return Object.fromEntries(await Promise.all(Object.keys(USER_NAMESPACE_SETTINGS).map(async (name) => [name, await read(name)])));
+}
 
 let hasKvmWorked = false;
 
@@ -99,7 +106,7 @@ export async function bootProblem(engine: Engine): Promise<string | undefined> {
     await writeFile(filename, sector);
     await run(
       QEMU,
-      ...['-nodefaults', '-display', 'none', '-m', '16', '-no-reboot', ...acceleratorOf(engine)],
+      ...['-nodefaults', '-display', 'none', '-m', '16', '-no-reboot', ...acceleratorOf({ engine })],
       ...['-blockdev', JSON.stringify({ driver: 'file', 'node-name': 'disk', filename }), '-device', 'virtio-blk-pci,drive=disk'],
       ...['-device', 'isa-debug-exit,iobase=0xf4'],
     );

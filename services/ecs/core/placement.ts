@@ -2,6 +2,7 @@
 import { formatBytes } from '../../base/units.ts';
 import { EcsError, ENGINES, type Engine, type Kind, kindOf, MIB } from '../contract.ts';
 import type { NodeAbilities } from '../keeper-contract.ts';
+import { V3_MODEL_SUFFIX } from './qemu-arguments.ts';
 import { OVERHEAD_MIB } from './service.ts';
 
 export interface Candidate {
@@ -32,7 +33,8 @@ export interface Wanted {
 export function enginesFor(origin: string, disk: { isBootable: boolean; root?: unknown }, kind: Kind | undefined): Engine[] {
   const kinds = [...(disk.isBootable ? ['vm'] : []), ...(disk.root ? ['container'] : [])];
   if (kind && !kinds.includes(kind)) {
-    const why = kind === 'vm' ? 'has no boot loader, so it runs only as a container' : 'has no ext4 file system, so it runs only as a vm';
+    const why =
+      kind === 'vm' ? 'has no boot loader, so it runs only as a container' : 'has no ext4 file system as its root, so it runs only as a vm';
     throw new EcsError('BadImage', `${origin} ${why}`);
   }
   return ENGINES.filter((engine) => (kind ? [kind] : kinds).includes(kindOf(engine)));
@@ -52,7 +54,8 @@ export function place(nodes: readonly ProbedNode[], wanted: Wanted): { engine: E
   if (nodes.length === 0) throw new EcsError('NoRoom', 'no node is up that it could go to; see: feitian fuxi nodes');
   const engine = engines.find((each) => nodes.some(({ lacks }) => lacks[each] === undefined));
   if (!engine) throw new EcsError('ProgramMissing', `no node can run it. ${whatIsMissing(nodes, engines)}`);
-  const able = nodes.filter(({ lacks, models }) => lacks[engine] === undefined && (model === undefined || models[engine] === model));
+  const fits = (offered: string | undefined): boolean => model === undefined || offered === model || offered === model + V3_MODEL_SUFFIX;
+  const able = nodes.filter(({ lacks, models }) => lacks[engine] === undefined && fits(models[engine]));
   if (able.length === 0)
     throw new EcsError('NoRoom', 'a running vm moves only to a node with the same QEMU and processor, and there is none');
 

@@ -13,9 +13,18 @@ export interface QemuPaths {
   seed: string;
 }
 
-/** Current distributions need x86-64-v2. Newer processors are slower to emulate, and on Intel's the guest would guard against Meltdown. Translated code could take 1 GiB. */
-export const acceleratorOf = (engine: Boot['engine']): string[] =>
-  engine === 'kvm' ? ['-accel', 'kvm', '-cpu', 'host'] : ['-accel', 'tcg,tb-size=128', '-cpu', 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt'];
+/** QEMU's named processors are slower to emulate, and on Intel's the guest would guard against Meltdown. */
+const X86_64_V2 = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt';
+/** RHEL 10 and its rebuilds need this level. QEMU emulates it since version 7.2, and leaves out what it lacks. */
+const X86_64_V3 = `${X86_64_V2},+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave`;
+/** Ends the model of an emulated vm. One without it was booted by an earlier version of Feitian, and keeps x86-64-v2 when it moves. */
+export const V3_MODEL_SUFFIX = ', x86-64-v3';
+
+/** Without a limit, translated code could take 1 GiB. */
+export function acceleratorOf({ engine, model }: Pick<Boot, 'engine' | 'model'>): string[] {
+  if (engine === 'kvm') return ['-accel', 'kvm', '-cpu', 'host'];
+  return ['-accel', 'tcg,tb-size=128', '-cpu', model === undefined || model.endsWith(V3_MODEL_SUFFIX) ? X86_64_V3 : X86_64_V2];
+}
 
 /** QEMU can't grow an NBD device. So the guest's disk is a `raw` node, below which the keeper puts a new NBD node for each size. */
 export const nbdNodeOf = (socket: string, bytes: number) => ({
@@ -26,12 +35,12 @@ export const nbdNodeOf = (socket: string, bytes: number) => ({
 export const diskNodeOf = (bytes: number) => ({ driver: 'raw', 'node-name': 'disk', file: `nbd${bytes}` });
 
 /** The guest begins paused. A reboot ends QEMU, so that every boot takes the same way. */
-export function qemuArguments({ engine, cpu, memoryMiB, diskBytes }: Boot, paths: QemuPaths, isArriving: boolean): string[] {
+export function qemuArguments({ engine, model, cpu, memoryMiB, diskBytes }: Boot, paths: QemuPaths, isArriving: boolean): string[] {
   const seed = { driver: 'vvfat', 'node-name': 'seed', dir: paths.seed, label: 'cidata', 'read-only': true };
   return [
     ...['-nodefaults', '-no-user-config', '-display', 'none', '-S', '-no-reboot', '-machine', 'pc', '-rtc', 'base=utc'],
     ...['-sandbox', 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny'],
-    ...[...acceleratorOf(engine), '-smp', String(Math.ceil(cpu)), '-m', String(memoryMiB)],
+    ...[...acceleratorOf({ engine, model }), '-smp', String(Math.ceil(cpu)), '-m', String(memoryMiB)],
     ...['-chardev', `socket,id=control,path=${paths.control}`, '-mon', 'chardev=control,mode=control'],
     ...['-chardev', 'stdio,id=console,signal=off', '-serial', 'chardev:console'],
     ...['-device', 'VGA', '-vnc', `unix:${paths.screen}`, '-device', 'virtio-rng-pci'],

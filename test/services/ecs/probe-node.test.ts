@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { QEMU } from '../../../services/ecs/core/qemu-arguments.ts';
+import { whyNoUserNamespaces } from '../../../services/ecs/core/user-namespaces.ts';
 import { bootProblem } from '../../../services/ecs/probe-node.ts';
 import { skipWithout } from '../../helpers/programs.ts';
 
@@ -19,6 +20,15 @@ async function problemWith(qemu: string): Promise<string> {
   const env = { ...process.env, PATH: `${directory}:${process.env.PATH}` };
   return (await promisify(execFile)(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', program], { env })).stdout.trim();
 }
+
+test.each([
+  [{ 'kernel.apparmor_restrict_unprivileged_userns': '1\n' }, /^AppArmor forbids .*kernel.apparmor_restrict_unprivileged_userns=0/],
+  [{ 'kernel.apparmor_restrict_unprivileged_userns': '0\n', 'kernel.unprivileged_userns_clone': '0\n' }, /unprivileged_userns_clone=1/],
+  [{ 'user.max_user_namespaces': '0\n' }, /max_user_namespaces=10000/],
+  [{ 'kernel.unprivileged_userns_clone': '1\n', 'user.max_user_namespaces': '500\n' }, /^undefined$/],
+])('names the setting of %j that forbids user namespaces', (settings, reason) => {
+  expect(String(whyNoUserNamespaces(settings))).toMatch(reason);
+});
 
 describe('the trial boot', () => {
   test.skipIf(skipWithout(QEMU, 'a trial boot'))('succeeds with a QEMU that works', async () => {

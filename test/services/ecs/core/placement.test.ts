@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ENGINES } from '../../../../services/ecs/contract.ts';
 import { enginesAfter, enginesFor, type ProbedNode, place, type Wanted } from '../../../../services/ecs/core/placement.ts';
+import { acceleratorOf } from '../../../../services/ecs/core/qemu-arguments.ts';
 
 const node = (id: string, rack: string, more: Partial<ProbedNode> = {}): ProbedNode => ({
   id,
@@ -72,5 +73,18 @@ describe('the nodes', () => {
     const models = [node('a', 'r', { models: { kvm: 'old' } }), node('b', 'r', { models: { kvm: 'new' } })];
     expect(place(models, wanted({ model: 'new' })).nodes).toEqual(['b']);
     expect(() => place(models, wanted({ model: 'other' }))).toThrow('the same QEMU and processor');
+  });
+
+  test('of an emulated vm have at least its level of x86-64, which it keeps', () => {
+    const [v2, v3] = ['QEMU 7.2', 'QEMU 7.2, x86-64-v3'];
+    const move = (model: string, to: string) =>
+      place([node('a', 'r', { models: { emulation: to } })], wanted({ engines: ['emulation'], model }));
+    expect(move(v2, v3).nodes).toEqual(['a']);
+    expect(() => move(v3, v2)).toThrow('the same QEMU and processor');
+    expect([v2, v3, undefined].map((model) => acceleratorOf({ engine: 'emulation', model }).join().includes('+avx2'))).toEqual([
+      false,
+      true,
+      true,
+    ]);
   });
 });
