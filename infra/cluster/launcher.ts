@@ -18,6 +18,7 @@ import type { Server } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { acquireLock } from '../../services/base/file-lock.ts';
+import { keepFresh } from '../../services/base/keep-fresh.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { processStartTime } from '../../services/base/process.ts';
 import { stopPrograms } from '../../services/base/run-program.ts';
@@ -142,6 +143,7 @@ class Launcher {
   async run(): Promise<number> {
     this.#stopOnSignals();
     const control = await serveControl(this.#layout.controlSocket, (request, signal) => this.#handle(request, signal));
+    keepFresh(this.#layout.controlSocket);
     let exitCode = 0;
     try {
       await this.#start().catch((error) => this.#goBack(error));

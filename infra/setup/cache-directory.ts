@@ -1,6 +1,7 @@
 import { access, constants, mkdir, stat } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { keepFresh } from '../../services/base/keep-fresh.ts';
 import type { Environment } from '../temporal-config.ts';
 
 /** Directory for downloaded programs: the user's cache, or, if that is not writable, a private directory in the system's temporary directory. */
@@ -16,6 +17,7 @@ export async function cacheDirectory(env: Environment = process.env): Promise<st
       await access(place, constants.W_OK | constants.X_OK);
       // Anybody can create this directory in the shared temporary directory, and put programs into it that we would run. So check its owner.
       if (place === shared && !(await isOwn(place, uid))) continue;
+      keepFresh(place);
       return place;
     } catch {
       // Try the next place.

@@ -8,6 +8,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { messageOf } from '../../services/base/errors.ts';
+import { keepFresh } from '../../services/base/keep-fresh.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 import { postgresUser, type UserIds } from './postgres-user.ts';
@@ -69,7 +70,8 @@ async function copied(native: string, version: string): Promise<string> {
   const place = join(home, `postgres-${version}-${process.platform}-${process.arch}`);
   const made = await stat(join(place, 'bin')).catch(() => undefined);
   if (made) {
-    if (!isOpen(made)) await openTree(place);
+    const hasLostFiles = await restoreMissing(native, place);
+    if (hasLostFiles || !isOpen(made)) await openTree(place);
     return place;
   }
   const aside = await mkdtemp(join(home, `.${basename(place)}.`));
@@ -84,6 +86,15 @@ async function copied(native: string, version: string): Promise<string> {
     await rm(aside, { recursive: true, force: true });
   }
   return place;
+}
+
+/** The system deletes unused files of a copy in the temporary folder. @returns whether any were missing */
+async function restoreMissing(native: string, place: string): Promise<boolean> {
+  const present = new Set(await readdir(place, { recursive: true }));
+  const missing = (await readdir(native, { recursive: true })).filter((name) => !present.has(name));
+  for (const name of missing) await cp(join(native, name), join(place, name), { recursive: true, verbatimSymlinks: true, force: false });
+  await makeLinks(place);
+  return missing.length > 0;
 }
 
 const isOpen = ({ mode }: { mode: number }): boolean => (mode & 0o555) === 0o555;
@@ -112,15 +123,17 @@ async function makeLinks(native: string): Promise<void> {
 
 /**
  * A directory that other users can enter, for when our own can't be entered, such as one below /root. Only we may write to it: a directory in the
- * temporary folder that another user created is refused.
+ * temporary folder that another user created is refused. Root keeps databases there, so it has a second place outside of the temporary folder, where old files
+ * are deleted.
  */
 export async function publicDirectory(): Promise<string> {
   const uid = process.getuid!();
-  const places = [...(uid === 0 ? ['/var/lib/feitian'] : []), join(tmpdir(), `feitian-public-${uid}`)];
+  const places = [...(uid === 0 ? ['/var/lib/feitian', '/var/lib/feitian-root'] : []), join(tmpdir(), `feitian-public-${uid}`)];
   for (const place of places) {
     try {
       if (!(await becomesPublic(place, uid))) continue;
       for (const name of ['programs', 'data']) await becomesPublic(join(place, name), uid);
+      keepFresh(place);
       return place;
     } catch {
       // Try the next place.

@@ -32,7 +32,7 @@ export const ecsFaultsSuite = (cluster: () => TestCluster) =>
       expect(guest.filter(isAlive)).toEqual([]);
       const groups = ['', 'memory/'].map((hierarchy) => `/sys/fs/cgroup/${hierarchy}${sandbox}`);
       const loops = readdirSync('/sys/block').map((device) => `/sys/block/${device}/loop/backing_file`);
-      expect([`/tmp/${sandbox}`, ...groups].filter(existsSync)).toEqual([]);
+      expect([`/run/feitian/${sandbox}`, ...groups].filter(existsSync)).toEqual([]);
       expect(loops.filter((file) => existsSync(file) && readFileSync(file, 'utf8').includes(sandbox))).toEqual([]);
     });
 

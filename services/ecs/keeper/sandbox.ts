@@ -6,10 +6,11 @@
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, chown, mkdtemp, readFile } from 'node:fs/promises';
+import { chmod, chown, readFile } from 'node:fs/promises';
 import { createServer, type Server, type Socket } from 'node:net';
 import { basename, join } from 'node:path';
 import { lastLines } from '../../base/run-program.ts';
+import { makeRuntimeDirectory } from '../../base/runtime-directory.ts';
 import { EcsError } from '../contract.ts';
 
 export const isRoot = process.getuid?.() === 0;
@@ -81,7 +82,7 @@ export class Sandbox {
   }
 
   static async open(): Promise<Sandbox> {
-    const directory = await mkdtemp('/tmp/feitian-ecs-');
+    const directory = await makeRuntimeDirectory('feitian-ecs-');
     const guard = startProgram(['sh', '-c', GUARD, 'guard', directory, basename(directory)]);
     await whileAlive(guard, 'its namespaces could not be made', once(guard.process.stdout, 'data'));
     const sandbox = new Sandbox(directory, guard, await childOf(await childOf(guard.process.pid!)));

@@ -13,10 +13,11 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chown, mkdir, mkdtemp, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
+import { chown, mkdir, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
 import type { UserIds } from '../../base/run-program.ts';
+import { makeRuntimeDirectory } from '../../base/runtime-directory.ts';
 
 const GUARD = `read -r _; kill -KILL -"$1"; for f in */postmaster.pid; do read -r pid <"$f" && kill -KILL "\${pid#-}"; done; rm -rf "$2"`;
 
@@ -35,7 +36,7 @@ export interface Home {
 export async function openHome(directory: string, runAs: UserIds | undefined): Promise<Home> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const real = await realpath(directory);
-  const sockets = await mkdtemp(join(await realpath('/tmp'), 'feitian-rds-'));
+  const sockets = await makeRuntimeDirectory('feitian-rds-');
   if (runAs) for (const path of [real, sockets]) await chown(path, runAs.uid, runAs.gid);
   const guard = spawn('/bin/sh', ['-c', GUARD, 'guard', String(process.pid), sockets], {
     cwd: real,

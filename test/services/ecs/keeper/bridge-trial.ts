@@ -62,6 +62,7 @@ await before.plug(MACHINE, near.sandbox.pid);
 /** Whether a text of many packets comes back, or the error. */
 async function echo(socket: Socket): Promise<unknown> {
   const signal = AbortSignal.timeout(20_000);
+  if (socket.errored) return (socket.errored as NodeJS.ErrnoException).code;
   let missing = 100_000;
   socket.write('x'.repeat(missing));
   try {
@@ -71,7 +72,8 @@ async function echo(socket: Socket): Promise<unknown> {
   }
 }
 
-const lasting = connect(80, MACHINE);
+// A late acknowledgement can cause the reset before the next text is sent.
+const lasting = connect(80, MACHINE).on('error', () => {});
 const [open, closed] = [await echo(lasting), await echo(connect(81, MACHINE))];
 await once(createServer((socket) => socket.destroy()).listen(80, OWN), 'listening');
 const fromGuest = await source.run(['timeout', '20', 'bash', '-c', `: </dev/tcp/${OWN}/80`], '', guest).catch((error) => error.reason);
