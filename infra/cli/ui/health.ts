@@ -17,6 +17,7 @@ import { allStatuses as machineStatuses } from './ecs/status.ts';
 import { fuxiMasterOf } from './fuxi.ts';
 import { findMissingServices } from './missing-services.ts';
 import { panguMasterOf } from './pangu-master.ts';
+import { ofOwnPostgres } from './postgres-health.ts';
 import { allStatuses } from './rds/status.ts';
 import { backfillCommand } from './schedule-view.ts';
 import { shennongOf } from './shennong.ts';
@@ -82,6 +83,8 @@ async function ofProcesses(dir: string): Promise<HealthProblem[]> {
   if (isWrittenByHand(cluster.dir)) return [];
   try {
     const { processes } = await cluster.status();
+    const postgres = processes.find(({ role }) => role === 'postgres');
+    if (postgres && processes.every(({ state }) => state === 'ready')) return await ofOwnPostgres(cluster.info.postgres.url, postgres.log);
     return processes
       .filter(({ state }) => state !== 'ready')
       .map(({ role, node, instance, state, log }) => ({
