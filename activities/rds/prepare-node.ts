@@ -8,7 +8,7 @@ import { withRefusals } from '../refusals.ts';
 export function createPrepareDatabaseNode(programs: DatabasePrograms) {
   const prepare = (needs: Needs): Promise<string> =>
     beating(async () => {
-      if (needs.pool) await programs.pgbouncer();
+      if (needs.pool) await programs.pgbouncer(needs);
       if (needs.patroni) await programs.patroni();
       return (await programs.postgres(needs)).version;
     });

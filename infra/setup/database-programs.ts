@@ -14,7 +14,9 @@ const PATRONI = '4.1.5';
 /** What its server needs. Its other requirements are for `patronictl`. */
 const PATRONI_NEEDS = ['kazoo==2.11.0', 'psycopg[binary]>=3.1,<4', 'psutil', 'PyYAML', 'urllib3', 'python-dateutil'];
 /** The first version that keeps prepared statements in a pool of transactions. Most drivers use them. */
-const PGBOUNCER_MINOR_MIN = 21;
+const PGBOUNCER_FOR_POOL = { minorMin: 21, purpose: '--pool' };
+/** The first version that passes on replication connections. */
+const PGBOUNCER_FOR_REPLICATION = { minorMin: 23, purpose: '--pool together with a user who has --access replication' };
 
 /** `machine`: its name, for messages. */
 export function databasePrograms(machine: string): DatabasePrograms {
@@ -47,16 +49,17 @@ export function databasePrograms(machine: string): DatabasePrograms {
       }
     },
 
-    async pgbouncer() {
+    async pgbouncer(needs) {
+      const { minorMin, purpose } = needs?.poolsReplication ? PGBOUNCER_FOR_REPLICATION : PGBOUNCER_FOR_POOL;
       const runAs = await postgresUser();
       let found = 'it has none';
       for (const path of await onPath('pgbouncer', { PATH: `${process.env.PATH}:/usr/sbin` })) {
         const asked = await runProgram(path, ['--version'], { timeoutMs: 20_000, cwd: '/', ...runAs }).catch(() => undefined);
         const [version, major, minor] = /(\d+)\.(\d+)/.exec(asked?.stdout ?? '') ?? [];
-        if (Number(major) > 1 || Number(minor) >= PGBOUNCER_MINOR_MIN) return path;
+        if (Number(major) > 1 || Number(minor) >= minorMin) return path;
         if (version) found = `it has ${version}`;
       }
-      throw missing(`needs PgBouncer 1.${PGBOUNCER_MINOR_MIN} or newer on PATH for --pool`, found);
+      throw missing(`needs PgBouncer 1.${minorMin} or newer on PATH for ${purpose}`, found);
     },
   };
 }

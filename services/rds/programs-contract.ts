@@ -16,5 +16,5 @@ export interface DatabasePrograms {
   postgres(needs: Pick<Needs, 'version' | 'tools' | 'newest'>, preferred?: string): Promise<PostgresBuild>;
   /** `packages`: the directory for PYTHONPATH. */
   patroni(): Promise<{ python: string; packages: string }>;
-  pgbouncer(): Promise<string>;
+  pgbouncer(needs?: Pick<Needs, 'poolsReplication'>): Promise<string>;
 }

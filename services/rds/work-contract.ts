@@ -97,6 +97,8 @@ export interface Needs {
   tools: boolean;
   patroni: boolean;
   pool: boolean;
+  /** The pool must pass on replication connections. */
+  poolsReplication?: boolean;
   /** Look for a newer minor version to install. */
   newest?: boolean;
 }

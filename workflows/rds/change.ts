@@ -1,5 +1,14 @@
 /** Changes a database. Everything that can be checked is checked before anything changes. */
-import { changedSettings, needsNewKeepers, needsOf, type Settable, settableOf, stayingNodes } from '../../services/rds/core/change.ts';
+import { patched } from '@temporalio/workflow';
+import {
+  changedSettings,
+  needsNewKeepers,
+  needsOf,
+  type Settable,
+  settableOf,
+  startsPoolingReplication,
+  stayingNodes,
+} from '../../services/rds/core/change.ts';
 import { changeSchema, type DatabaseResult, switchoverSchema } from '../../services/rds/work-contract.ts';
 import { primaryIn, reopen, restartAll, switchTo } from './roles.ts';
 import { type DatabaseRun, type Facts, failure, long, orUndo, quick, withDatabase } from './run.ts';
@@ -26,8 +35,9 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
     const added =
       movesNodes || newKeepers ? await quick.chooseDatabaseNodes.executeWithOptions({ summary: 'look for room' }, [wanted]) : [];
     const isReplicated = database.isReplicated || added.length > 0;
-    if (added.length > 0 || (after.pool && !before.pool))
-      await run.prepare([...run.upOf(facts), ...added], needsOf({ ...database, ...after, isReplicated }));
+    const poolsReplication = startsPoolingReplication(before, after) && patched('pools-replication');
+    if (added.length > 0 || (after.pool && !before.pool) || poolsReplication)
+      await run.prepare([...run.upOf(facts), ...added], { ...needsOf({ ...database, ...after, isReplicated }), poolsReplication });
     const changed = changedSettings(before, after);
     // Without a primary, a change of the settings may be what lets it start.
     const needsRestart =

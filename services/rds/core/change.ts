@@ -50,6 +50,13 @@ export function changedSettings(before: Settable, after: Settable): string[] {
 export const needsNewKeepers = (before: Settable, after: Settable): boolean =>
   before.cpu !== after.cpu || before.memoryMiB !== after.memoryMiB || before.pool !== after.pool;
 
+/** Whether a change begins to send a user's replication connections to the pool. Other changes must not fail for an old PgBouncer. */
+export function startsPoolingReplication(before: Settable, after: Settable): boolean {
+  const pooled = ({ pool, users }: Settable): string[] =>
+    Object.keys(users).filter((name) => pool && users[name]!.access === 'replication');
+  return pooled(after).some((name) => !pooled(before).includes(name));
+}
+
 export const needsOf = ({ version, isReplicated, pool }: Pick<Database, 'version' | 'isReplicated' | 'pool'>): Needs => ({
   version,
   tools: isReplicated,
