@@ -2,9 +2,12 @@
 import type { Client } from '@temporalio/client';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
+import { childrenOf } from '../../../services/dayu/client.ts';
+import { DAYU_MASTER_SERVICE } from '../../../services/dayu/contract.ts';
 import { backfilledJobId } from '../../../services/fuxi/backfill-contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
+import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
 import { LEDGER_LIMIT_MAX } from '../../../services/pangu/healing-contract.ts';
 import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
 import { attachCluster } from '../../cluster/launch.ts';
@@ -48,7 +51,7 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
       problems.map(({ problem, advice }) => ({ problem: `the database ${name}: ${problem}`, advice })),
     );
   const ofMissing = async (member: Membership): Promise<HealthProblem[]> =>
-    member.cluster.router
+    member.cluster.router || (await childrenOf(member.nuwa, `${SERVICES_PATH}/${DAYU_MASTER_SERVICE}`)).length > 0
       ? (await findMissingServices(member, dir)).flatMap(({ problem, advice, isOfKeeper }) => (isOfKeeper ? [] : { problem, advice }))
       : [];
   const ofServices = async (member: Membership): Promise<HealthProblem[]> => {
