@@ -51,6 +51,8 @@ const TEND_LOGS_EVERY_MS = 1_000;
 
 export class Agent implements DayuAgent {
   readonly node: string;
+  /** How many deployments it has been asked for. */
+  deployCount = 0;
   readonly #options: AgentOptions;
   readonly #applications = new Map<string, Application>();
   readonly #changes = new Changes();
@@ -90,6 +92,7 @@ export class Agent implements DayuAgent {
 
   async deploy(given: Deployment, control: DayuControl & DeployOptions): Promise<Instance[]> {
     const deployment = checked(given);
+    this.deployCount++;
     const { application, version } = deployment.release;
     const { log } = this.#options;
     const endTimer = this.#metrics.deploySeconds.startTimer({ application });

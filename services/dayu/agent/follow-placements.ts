@@ -21,7 +21,7 @@ const END_MS = 60_000;
 type Master = Pick<ServiceClient<typeof dayuMasterService>, 'application'>;
 
 export function followPlacements(
-  agent: Pick<Agent, 'node' | 'deployments' | 'deploy' | 'remove'>,
+  agent: Pick<Agent, 'node' | 'deployments' | 'deployCount' | 'deploy' | 'remove'>,
   master: Master,
   log: Logger,
   clock = systemClock,
@@ -29,8 +29,10 @@ export function followPlacements(
   let lookAtAllAtMs = 0;
   const follow = async (deployment: Deployment, signal: AbortSignal): Promise<void> => {
     const { application } = deployment.release;
+    const { deployCount } = agent;
     const wanted = await wantedOf(master, application, signal);
-    if (!wanted) return;
+    // The answer is outdated if a rollout has deployed here meanwhile.
+    if (!wanted || agent.deployCount !== deployCount) return;
     const control = { signal: AbortSignal.timeout(END_MS), heartbeat: () => {} };
     // A rollout stores a placement before its instances start, and removes it after they have ended.
     if (mayMove(deployment) && !wanted.placements.some(({ node }) => node === agent.node)) {

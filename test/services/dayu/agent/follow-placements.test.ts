@@ -1,4 +1,4 @@
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { Loop } from '../../../../services/base/loop.ts';
 import { followPlacements } from '../../../../services/dayu/agent/follow-placements.ts';
@@ -19,6 +19,7 @@ async function returning(deployments: Deployment[], applications: Record<string,
   const asked: string[] = [];
   const agent = {
     node: 'node-1',
+    deployCount: 0,
     deployments: () => deployments,
     remove: async (application: string) => void done.push(`remove ${application}`),
     deploy: async ({ release, instances }: Deployment) => {
@@ -43,7 +44,7 @@ test('a node that was down ends the instances of services that were stopped mean
 });
 
 test('a node that stops does not wait for the answer of a master', async () => {
-  const agent = { node: 'node-1', deployments: () => [deployed('shop')], remove: async () => {}, deploy: async () => [] };
+  const agent = { node: 'node-1', deployCount: 0, deployments: () => [deployed('shop')], remove: async () => {}, deploy: async () => [] };
   let isAsked = false;
   const application = (_: object, { signal }: { signal?: AbortSignal } = {}) =>
     new Promise<Application>((_, reject) => {
@@ -64,4 +65,18 @@ test('instances stay that are ended already, or that a rollout starts again', as
 test('instances that run elsewhere now are removed, unless they were placed on the node by name', async () => {
   const applications = { spread: { placements: [] }, placed: { placements: [] } };
   expect(await returning([deployed('spread', { web: 1 }), deployed('placed')], applications)).toEqual(['remove spread']);
+});
+
+test('an instance stays if a rollout deploys it again while the answer of the master is on its way', async () => {
+  const remove = vi.fn(async () => {});
+  const agent = { node: 'node-1', deployCount: 0, deployments: () => [deployed('shop', { web: 1 })], remove, deploy: async () => [] };
+  const application = vi.fn(async () => {
+    const placements = agent.deployCount > 0 ? [{ node: 'node-1' }] : [];
+    agent.deployCount = 1;
+    return { placements } as Application;
+  });
+  loop = followPlacements(agent, { application }, silentLogger);
+  await expect.poll(() => application.mock.calls.length).toBeGreaterThan(0);
+  await loop.stop();
+  expect(remove).not.toHaveBeenCalled();
 });

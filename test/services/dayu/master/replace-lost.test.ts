@@ -37,7 +37,7 @@ async function rollOut(
   document: object,
   places: Record<string, boolean>,
   { workflowId = `rollout-${runs}`, state = 'done' as 'done' | 'rolledBack' | 'failed', reason = '' } = {},
-): Promise<PlanFacts> {
+): Promise<Pick<PlanFacts, 'failedStarts'>> {
   const run = { workflowId, runId: `run-${++runs}` };
   const facts = await beginRollout(master.context, { ...run, rollout: rolloutOf(application, '1.0.0', document) });
   for (const [node, has] of Object.entries(places)) {
@@ -82,7 +82,7 @@ async function loseNode(after: (ms: number) => Promise<Started[]>): Promise<Star
   return await after(3_000);
 }
 
-const failReplacement = ({ workflowId, document }: Started): Promise<PlanFacts> =>
+const failReplacement = ({ workflowId, document }: Started): Promise<unknown> =>
   rollOut(document, { 'node-1': false, 'node-2': false }, { workflowId, state: 'rolledBack', reason: 'wave 1, node-2: StartFailed: boom' });
 
 it('tries again when the replacement of the only instance fails, and prefers other nodes', async () => {
