@@ -1,5 +1,14 @@
 /** The archive of a Postgres, for other rooms: writing it, and restoring moments from it. */
 export { Archiver } from './archiver.ts';
+export {
+  adoptCollations,
+  type Collation,
+  collationsInUse,
+  hasChanged,
+  hasOtherVersions,
+  invalidateCollations,
+  rebuildForUnicode,
+} from './collations.ts';
 export { isSegment, placeOf } from './log-names.ts';
 export { joined, type Span, spanFor, spansOf } from './moments.ts';
 export { replayLog } from './replay-log.ts';

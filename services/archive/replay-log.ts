@@ -1,13 +1,13 @@
 /** Replays the log of a span over its unpacked base backup. The caller runs Postgres; this gives it its settings and the files of the log. */
 import { createWriteStream } from 'node:fs';
-import { chown, rm } from 'node:fs/promises';
+import { chown, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import type { BackupStore } from '../backup/contract.ts';
-import { FeitianError } from '../base/errors.ts';
 import type { UserIds } from '../base/run-program.ts';
 import { isSegment, timelineOf } from './log-names.ts';
 import type { Span } from './moments.ts';
+import { type RecoveryTarget, recoveryTarget } from './recovery-target.ts';
 import { ABSENT, answerRequests, REQUESTS_DIRECTORY, RESTORE_COMMAND } from './requests.ts';
 import { openLogFile } from './stored-series.ts';
 
@@ -19,20 +19,19 @@ export interface Replay {
   runAs: UserIds | undefined;
 }
 
-/** Runs Postgres with these settings until the recovery is complete. If Postgres ends before, the error has its log in `details.log`. */
-export type Recover<T> = (settings: Readonly<Record<string, string>>) => Promise<T>;
-
-/** Postgres stops at the first commit after the moment. If there is none, it fails with this message, and the whole log has to be replayed. */
-const NO_LATER_COMMIT = 'recovery ended before configured recovery target was reached';
+/** Runs Postgres with these settings until the recovery is complete. */
+export type Recover<T> = (settings: Readonly<Record<string, string>>, target?: RecoveryTarget) => Promise<T>;
 
 export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise<T> {
-  const { span, moment, dataDir, runAs } = replay;
+  const { store, span, moment, dataDir, runAs } = replay;
   const [first, last] = [timelineOf(span.base.firstSegment), timelineOf(span.segments.at(-1)!.file)];
   const settings = {
     // It should accept connections only when recovery is complete.
     hot_standby: 'off',
     // Sync the file system once instead of each of a thousand unpacked files.
     ...(process.platform === 'linux' ? { recovery_init_sync_method: 'syncfs' } : {}),
+    // The log may have some, whatever the settings are now.
+    max_prepared_transactions: '1000',
     restore_command: RESTORE_COMMAND,
     recovery_target_timeline: last === first ? 'current' : String(last),
   };
@@ -40,11 +39,11 @@ export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise
   const answering = answerRequests({ dataDir, runAs, signal: stopping.signal }, (file, path) => give(replay, file, path));
   try {
     if (moment === 'latest') return await recover(settings);
-    const target = { recovery_target_time: new Date(moment).toISOString().replace('Z', '+00'), recovery_target_action: 'promote' };
-    return await recover({ ...settings, ...target }).catch((error) => {
-      if (error instanceof FeitianError && String(error.details.log).includes(NO_LATER_COMMIT)) return recover(settings);
-      throw error;
-    });
+    const target = await recoveryTarget(store, span, await readFile(join(dataDir, 'backup_label'), 'utf8'), moment);
+    return await recover(
+      { ...settings, recovery_target_lsn: target.lsn, recovery_target_inclusive: 'on', recovery_target_action: 'promote' },
+      target,
+    );
   } finally {
     stopping.abort();
     await answering;

@@ -37,8 +37,6 @@ const SETTINGS = {
   archive_mode: 'off',
   // A subscription in a copy would take changes away from the original.
   max_logical_replication_workers: '0',
-  // The log may have some.
-  max_prepared_transactions: '1000',
   // Each page of items follows the primary key, whatever the statistics say.
   enable_seqscan: 'off',
   enable_bitmapscan: 'off',

@@ -6,6 +6,7 @@ import { chown, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import postgres from 'postgres';
+import { adoptCollations, type InDatabase } from '../../../services/archive/collations.ts';
 import { ArchiveError } from '../../../services/archive/contract.ts';
 import type { Span } from '../../../services/archive/moments.ts';
 import { replayLog } from '../../../services/archive/replay-log.ts';
@@ -24,7 +25,7 @@ export interface ReplayOptions {
   log: string;
 }
 
-/** @returns the time of the last replayed commit. Errors: RecoveryFailed. */
+/** @returns the time of the last replayed commit. Errors: RecoveryFailed, NotPossible. */
 export async function replay(options: ReplayOptions): Promise<number | undefined> {
   const { dataDir, programs } = options.home;
   const { runAs } = programs;
@@ -33,7 +34,11 @@ export async function replay(options: ReplayOptions): Promise<number | undefined
   try {
     await writeFile(join(sockets, 'hba.conf'), 'local all all trust\n');
     if (runAs) await chown(sockets, runAs.uid, runAs.gid);
-    return await replayLog({ ...options, dataDir, runAs }, (recovery) => run(options, sockets, recovery));
+    return await replayLog({ ...options, dataDir, runAs }, async (recovery, target) => {
+      const replayedMs = await run(options, sockets, recovery);
+      // Postgres does not note the time of the commit at which it stops.
+      return target ? target.atMs : replayedMs;
+    });
   } finally {
     await rm(sockets, { recursive: true, force: true });
   }
@@ -41,10 +46,12 @@ export async function replay(options: ReplayOptions): Promise<number | undefined
 
 async function run({ home, log }: ReplayOptions, sockets: string, recovery: Readonly<Record<string, string>>): Promise<number | undefined> {
   const { size } = await stat(log).catch(() => ({ size: 0 }));
-  const settings = { listen_addresses: '', unix_socket_directories: sockets, hba_file: join(sockets, 'hba.conf'), ...recovery };
+  const place = { listen_addresses: '', unix_socket_directories: sockets, hba_file: join(sockets, 'hba.conf') };
+  const settings = { ...place, max_logical_replication_workers: '0', ...recovery };
   const { ended, stop } = await startGuardedPostgres(home, { port: PORT, settings, logFile: log });
   try {
     const lastTransactionMs = await finish(home, sockets, ended);
+    await adoptCollations(inDatabaseAt(sockets));
     await stop();
     if ((await ended) === 0) return lastTransactionMs;
   } catch (error) {
@@ -61,21 +68,32 @@ async function run({ home, log }: ReplayOptions, sockets: string, recovery: Read
 const PORT = 5432;
 const ENDED = new Error('Postgres ended');
 
+const connect = (host: string, database: string): postgres.Sql =>
+  postgres({
+    host,
+    port: PORT,
+    user: 'feitian',
+    database,
+    max: 1,
+    onnotice: () => {},
+    fetch_types: false,
+    connection: { search_path: 'pg_catalog' },
+  });
+
+const inDatabaseAt =
+  (sockets: string): InDatabase =>
+  (database, use) => {
+    const sql = connect(sockets, database);
+    return use(sql).finally(() => sql.end({ timeout: 1 }));
+  };
+
 /** Waits until the log is replayed, without a time limit, and sets the cluster's password. */
 async function finish({ password }: PostgresHome, sockets: string, ended: Promise<unknown>): Promise<number | undefined> {
   const over = ended.then(() => {
     throw ENDED;
   });
   over.catch(() => {});
-  const sql = postgres({
-    host: sockets,
-    port: PORT,
-    user: 'feitian',
-    database: 'postgres',
-    max: 1,
-    onnotice: () => {},
-    fetch_types: false,
-  });
+  const sql = connect(sockets, 'postgres');
   const asked = async (): Promise<number | undefined> => {
     for (;;) {
       try {

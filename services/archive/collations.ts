@@ -1,0 +1,161 @@
+/**
+ * Keeps indexes right when the files of a Postgres meet another version of ICU or of the C library, which may sort text differently.
+ *
+ * Postgres records the version of each collation in its catalog, so every copy of the files has that record. It only warns when the version differs, and goes on
+ * with indexes that miss rows. Here the affected indexes are rebuilt, and the new versions are recorded last. Until then the record says UNKNOWN_VERSION, so
+ * an interrupted rebuild is repeated with whichever build comes next.
+ */
+import type postgres from 'postgres';
+import { messageOf } from '../base/errors.ts';
+import { liftLimits } from './connect.ts';
+import { ArchiveError } from './contract.ts';
+
+type Sql = postgres.Sql;
+/** Runs `use` as a superuser in a database, with `pg_catalog` as the search path. */
+export type InDatabase = <T>(name: string, use: (sql: Sql) => Promise<T>) => Promise<T>;
+
+export interface Collation {
+  oid: number;
+  /** Quoted where necessary. `"default"` is that of the database. */
+  name: string;
+  recorded: string;
+  /** Null if this build lacks the collation's library. */
+  actual: string | null;
+}
+
+const UNKNOWN_VERSION = 'unknown';
+const DEFAULT_OID = 100;
+/** Lower ones belong to what `initdb` has made. */
+const FIRST_USER_OID = 16_384;
+
+export const hasChanged = ({ recorded, actual }: Collation): boolean => recorded !== actual;
+
+/** The collations of a database that have a version and are in use. Postgres records no dependency for the body of a function. */
+export async function collationsInUse(sql: Sql): Promise<Collation[]> {
+  const rows = await sql<Collation[]>`
+    with bodies as materialized (select prosrc from pg_proc where oid >= ${FIRST_USER_OID} and prosrc ilike '%collate%')
+    select oid, oid::regcollation::text as name, collversion as recorded, pg_collation_actual_version(oid) as actual from pg_collation c
+    where collversion is not null and collprovider <> 'b' and (
+      oid in (select refobjid from pg_depend where refclassid = 'pg_collation'::regclass) or exists (select from bodies where strpos(prosrc, collname) > 0))
+    union all
+    select ${DEFAULT_OID}::oid, '"default"', datcollversion, pg_database_collation_actual_version(oid) from pg_database
+    where datname = current_database() and datcollversion is not null and datlocprovider <> 'b'
+    order by 2`;
+  return [...rows];
+}
+
+/** Records that no build can trust the indexes with these collations. */
+export async function invalidateCollations(sql: Sql, collations: readonly Pick<Collation, 'name'>[]): Promise<void> {
+  for (const { name } of collations)
+    if (name === '"default"') await sql`update pg_database set datcollversion = ${UNKNOWN_VERSION} where datname = current_database()`;
+    else await sql`update pg_collation set collversion = ${UNKNOWN_VERSION} where oid = to_regcollation(${name})`;
+}
+
+/**
+ * Makes all databases fit this build. Nobody else may use them meanwhile. `beforeRebuild` runs when other servers can see that a database's indexes will
+ * change. @returns how many indexes were rebuilt. Errors: NotPossible.
+ */
+export async function adoptCollations(inDatabase: InDatabase, beforeRebuild?: () => Promise<void>): Promise<number> {
+  const [databases, isOtherBuild] = await inDatabase(
+    'postgres',
+    async (sql) =>
+      [
+        // `postgres` comes last, because its versions tell whether the databases that accept no connections are done.
+        await sql`select datname as name, quote_ident(datname) as quoted, datallowconn and datname <> 'template0' as "isOpen"
+      from pg_database where datconnlimit <> -2 order by datname = 'postgres', datname`,
+        await hasOtherVersions(sql),
+      ] as const,
+  );
+  let rebuilt = 0;
+  for (const { name, quoted, isOpen } of databases) {
+    if (!isOpen && !isOtherBuild) continue;
+    const allow = (is: boolean) => inDatabase('postgres', (sql) => sql.unsafe(`alter database ${quoted} allow_connections ${is}`));
+    if (!isOpen) await allow(true);
+    try {
+      rebuilt += await inDatabase(name, (sql) => adoptIn(sql, name, beforeRebuild));
+    } finally {
+      if (!isOpen) await allow(false);
+    }
+  }
+  return rebuilt;
+}
+
+async function adoptIn(sql: Sql, database: string, beforeRebuild?: () => Promise<void>): Promise<number> {
+  await liftLimits(sql);
+  const changed = (await collationsInUse(sql)).filter(hasChanged);
+  const lacking = changed.find(({ actual }) => actual === null);
+  if (lacking)
+    throw new ArchiveError(
+      'NotPossible',
+      `the database ${database} uses the collation ${lacking.name}, whose library this build of Postgres lacks. Install a build with ICU`,
+    );
+  let rebuilt = 0;
+  if (changed.length > 0) {
+    const oids = `{${changed.map(({ oid }) => oid)}}`;
+    const names = changed.map(({ name }) => name).join(', ');
+    const context = `this build of Postgres has another version of the collation ${names}, and in the database ${database}`;
+    await assertPartitionsHold(sql, oids, context);
+    await invalidateCollations(sql, changed);
+    await beforeRebuild?.();
+    // Records, ranges, arrays and JSON compare text with collations that their indexes don't name.
+    const affected = sql`indcollation::oid[] && ${oids}::text::oid[] or indexprs is not null or indpred is not null or exists (
+        select from pg_opclass o join pg_type t on t.oid = opcintype
+        where o.oid = any (indclass) and (t.typname in ('record', 'anyarray', 'anyrange', 'anymultirange') or t.typname = 'jsonb' and opcmethod = (select oid from pg_am where amname = 'btree')))`;
+    rebuilt = await rebuild(sql, affected, context);
+  }
+  if (changed.length > 0 || (await hasOtherVersions(sql)))
+    await sql.unsafe(`update pg_collation set collversion = pg_collation_actual_version(oid) where collversion <> pg_collation_actual_version(oid);
+      update pg_database set datcollversion = pg_database_collation_actual_version(oid)
+      where datname = current_database() and datcollversion <> pg_database_collation_actual_version(oid)`);
+  return rebuilt;
+}
+
+/** Whether the catalog comes from a build with other libraries. Asks for one collation of each recorded version, because there are nearly a thousand. */
+export async function hasOtherVersions(sql: Sql): Promise<boolean> {
+  const found = await sql`select from (select min(oid) as oid, collversion from pg_collation group by collprovider, collversion) samples
+    where collversion is not null and collversion <> pg_collation_actual_version(oid)`;
+  return found.length > 0;
+}
+
+/** Another major version may have other rules for letters and their case. This rebuilds the indexes that can depend on them. @returns how many. Errors: NotPossible. */
+export async function rebuildForUnicode(sql: Sql, database: string): Promise<number> {
+  await liftLimits(sql);
+  const affected = sql`indexprs is not null or indpred is not null or (0 <> any (indcollation) and ${FIRST_USER_OID} <= any (indclass))`;
+  return await rebuild(sql, affected, `this version of Postgres has another version of Unicode, and in the database ${database}`);
+}
+
+async function rebuild(sql: Sql, affected: postgres.Fragment, context: string): Promise<number> {
+  const found = await sql`select indexrelid::regclass::text as name from pg_index join pg_class c on c.oid = indexrelid
+    where indexrelid >= ${FIRST_USER_OID} and relkind = 'i' and relpersistence <> 't' and indisvalid and (${affected})`;
+  // Functions of an index run as the owner of its table, and may rely on the usual search path.
+  for (const { name } of found)
+    await sql.unsafe(`set search_path = "$user", public; reindex index ${name}; reset search_path`).catch((cause) => {
+      const advice = cause.code === '23505' ? '. Delete or change the rows that are equal' : '';
+      throw new ArchiveError('NotPossible', `${context} the index ${name} cannot be rebuilt: ${messageOf(cause)}${advice}`, { cause });
+    });
+  return found.length;
+}
+
+/** A row in the wrong partition would be missed by queries, and no rebuild moves it. */
+async function assertPartitionsHold(sql: Sql, oids: string, context: string): Promise<void> {
+  const partitions = await sql`
+    select c.oid::regclass::text as name, pg_get_partition_constraintdef(c.oid) as bounds, relowner::regrole::text as owner,
+      bool_or(partexprs is not null) as "hasExpressions"
+    from pg_class c, pg_partition_ancestors(c.oid) a join pg_partitioned_table on partrelid = a.relid
+    where relispartition and relkind = 'r' and relpersistence <> 't'
+    group by c.oid, relowner having bool_or(partcollation::oid[] && ${oids}::text::oid[] or partexprs is not null)`;
+  for (const { name, bounds, owner, hasExpressions } of partitions) {
+    if (bounds === null) continue;
+    await sql.unsafe(`create function pg_temp.misplaced() returns bigint security definer set row_security = off
+      return (select count(*) from only ${name} where not (${bounds}))`);
+    // Expressions are the code of a user, which must not run as a superuser.
+    if (hasExpressions) await sql.unsafe(`alter function pg_temp.misplaced owner to ${owner}`);
+    const [row] = await sql.unsafe('select pg_temp.misplaced() as count');
+    await sql.unsafe('drop function pg_temp.misplaced');
+    if (Number(row!.count) > 0)
+      throw new ArchiveError(
+        'NotPossible',
+        `${context} ${row!.count} rows of ${name} belong into another partition with it. Take them out of that partition, and insert them again afterwards`,
+      );
+  }
+}
