@@ -55,7 +55,7 @@ import { createDrainStep } from './pangu/drain-step.ts';
 import { createPlanWork } from './pangu/plan-work.ts';
 import { createRepairStep } from './pangu/repair-step.ts';
 import { createRdsActivities } from './rds/index.ts';
-import type { createPrepareDatabaseNode } from './rds/prepare-node.ts';
+import type { createPrepareDatabaseNode, createRejectedDatabaseParameters } from './rds/prepare-node.ts';
 import type { RdsServices } from './rds/services.ts';
 import { createRemedyActivities, type RemedyServices } from './shennong/remedy.ts';
 
@@ -134,6 +134,7 @@ export interface NodeActivities {
   removeApplication: ReturnType<typeof createRemoveApplication>;
   observe: ReturnType<typeof createObserve>;
   prepareDatabaseNode: ReturnType<typeof createPrepareDatabaseNode>;
+  rejectedDatabaseParameters: ReturnType<typeof createRejectedDatabaseParameters>;
   /** Finds out which machines this node can run. */
   probeMachineNode(): Promise<NodeAbilities>;
   /** Deletes logs that nothing has written to for this long. @returns their bytes */

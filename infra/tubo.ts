@@ -6,7 +6,7 @@ import { createObserve } from '../activities/dayu/observe.ts';
 import { createRemoveApplication } from '../activities/dayu/remove-application.ts';
 import { createRunBatch } from '../activities/fuxi/run-batch.ts';
 import type { NodeActivities } from '../activities/index.ts';
-import { createPrepareDatabaseNode } from '../activities/rds/prepare-node.ts';
+import { createPrepareDatabaseNode, createRejectedDatabaseParameters } from '../activities/rds/prepare-node.ts';
 import { createLogger } from '../services/base/log.ts';
 import type { RoleConfig, RunningRole } from '../services/base/role.ts';
 import type { InstancesUse } from '../services/dayu/agent/agent.ts';
@@ -50,6 +50,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     observe: createObserve(agent),
     leaveTubo: createLeaveTubo(tubo),
     prepareDatabaseNode: createPrepareDatabaseNode(databasePrograms(node.id)),
+    rejectedDatabaseParameters: createRejectedDatabaseParameters(databasePrograms(node.id)),
     probeMachineNode: probeNode,
     cleanLogs: ({ olderThanMs }) => beating(() => clearOldLogs(config.dataDir, Date.now() - olderThanMs)),
   };

@@ -4,6 +4,7 @@ import { hasCode } from '../../services/base/errors.ts';
 import { type KeeperClient, Keepers } from '../../services/rds/client.ts';
 import { type Database, RdsError } from '../../services/rds/contract.ts';
 import { settingsOf } from '../../services/rds/core/postgres-settings.ts';
+import type { Inspection } from '../../services/rds/keeper-contract.ts';
 import { beating } from '../beating.ts';
 import type { RdsServices } from './services.ts';
 
@@ -12,6 +13,8 @@ const PRIMARY_MS_MAX = 30_000;
 const AGAIN_MS = 500;
 /** Backups take as long as the data needs. A keeper that dies ends the call. */
 const CALL_MS_MAX = 7 * 86_400_000;
+
+const INSPECT_MS_MAX = 120_000;
 
 const patient = () => ({ timeoutMs: CALL_MS_MAX, signal: Context.current().cancellationSignal });
 
@@ -41,6 +44,22 @@ export function createKeeperActivities(services: RdsServices) {
         return (await keeper.checkParameters({ database: database.name, parameters: settingsOf(database), changed })).needsRestart;
       }),
 
+    /** What the keepers that answer say, by node. Null for one that still runs a release of Feitian without this call. */
+    inspectDatabase: (database: Database): Promise<Record<string, Inspection | null>> =>
+      beating(async () => {
+        const keepers = new Keepers(services);
+        const [clients, answering] = [await keepers.of(database), await keepers.instances(database)];
+        const inspect = (node: string): Promise<Inspection | null> | undefined =>
+          clients
+            .get(node)
+            ?.inspect({ database: database.name }, { timeoutMs: INSPECT_MS_MAX })
+            .catch((error) => {
+              if (!hasCode(error, 'Unimplemented')) throw error;
+              return null;
+            });
+        return Object.fromEntries(await Promise.all(answering.map(async ({ node }) => [node, await inspect(node)])));
+      }),
+
     switchDatabase: ({ database, to }: { database: Database; to: string }): Promise<void> =>
       withPrimary(services, database, async (keeper, node) => {
         if (node !== to) await keeper.switchover({ database: database.name, to }, patient());
@@ -54,7 +73,7 @@ export function createKeeperActivities(services: RdsServices) {
         async (keeper) => (await keeper.backUp({ database: database.name, isNew }, patient())).problem ?? null,
       ),
 
-    /** Failures: PostgresFailed, NoRoom. */
+    /** Failures: PostgresFailed, InvalidParameter, NoRoom. */
     checkDatabaseUpgrade: ({ database, to }: { database: Database; to: number }): Promise<void> =>
       withPrimary(services, database, async (keeper) => void (await keeper.checkUpgrade({ database: database.name, to }, patient()))),
 

@@ -1,3 +1,4 @@
+import { rejectedParameters } from '../../services/rds/client.ts';
 import { RdsError } from '../../services/rds/contract.ts';
 import type { DatabasePrograms } from '../../services/rds/programs-contract.ts';
 import type { Needs } from '../../services/rds/work-contract.ts';
@@ -13,4 +14,11 @@ export function createPrepareDatabaseNode(programs: DatabasePrograms) {
       return (await programs.postgres(needs)).version;
     });
   return withRefusals([RdsError], { prepare }).prepare;
+}
+
+/** Runs on a node. @returns the names of the parameters that its Postgres of this version does not accept. Failures: ProgramMissing. */
+export function createRejectedDatabaseParameters(programs: DatabasePrograms) {
+  const rejected = ({ needs, parameters }: { needs: Needs; parameters: Record<string, string> }): Promise<string[]> =>
+    beating(async () => rejectedParameters((await programs.postgres(needs)).bin, parameters, await programs.runAs()));
+  return withRefusals([RdsError], { rejected }).rejected;
 }

@@ -5,7 +5,7 @@ import { RdsError } from '../../services/rds/contract.ts';
 import type { DatabasePrograms } from '../../services/rds/programs-contract.ts';
 import { installOnce } from './install-once.ts';
 import { onPath } from './on-path.ts';
-import { BUILDS_VARIABLE, buildIn, findBuild, installBuild } from './postgres-builds.ts';
+import { BUILDS_VARIABLE, buildIn, extensionsMissingIn, findBuild, installBuild } from './postgres-builds.ts';
 import { postgresUser } from './postgres-user.ts';
 import { findPython, pipInstall } from './python.ts';
 
@@ -25,13 +25,19 @@ export function databasePrograms(machine: string): DatabasePrograms {
   return {
     runAs: postgresUser,
 
-    async postgres({ version, tools, newest }, preferred) {
-      const wanted = { version, tools, runAs: await postgresUser() };
+    async postgres({ version, tools, extensions = [], newest }, preferred) {
+      const wanted = { version, tools, extensions, runAs: await postgresUser() };
       const present = (preferred === undefined ? undefined : await buildIn(preferred, wanted)) ?? (await findBuild(wanted));
       if (present && !newest) return present;
       const why = await installBuild(wanted, present).then(() => 'what was installed does not run here', messageOf);
       const found = await findBuild(wanted);
       if (found) return found;
+      const other = extensions.length === 0 ? undefined : await findBuild({ ...wanted, extensions: [] });
+      if (other) {
+        const names = (await extensionsMissingIn(other.bin, version, extensions)).join(', ');
+        const advice = `Install it for the build in ${other.bin}, or drop the extension`;
+        throw missing(`lacks the extension ${names} for Postgres ${version}`, `the database uses it. ${advice}`);
+      }
       const ways = `Install it there (on Debian: the package postgresql-${version}), or name its directory in ${BUILDS_VARIABLE}`;
       throw missing(`lacks Postgres ${version}${tools ? ' with its tools' : ''}`, `${why}. ${ways}`);
     },

@@ -9,6 +9,7 @@ export {
   invalidateCollations,
   rebuildForUnicode,
 } from './collations.ts';
+export { liftLimits } from './connect.ts';
 export { isSegment, placeOf } from './log-names.ts';
 export { joined, type Span, spanFor, spansOf } from './moments.ts';
 export { replayLog } from './replay-log.ts';

@@ -7,6 +7,7 @@
  */
 import type postgres from 'postgres';
 import { messageOf } from '../base/errors.ts';
+import { quantity } from '../base/units.ts';
 import { liftLimits } from './connect.ts';
 import { ArchiveError } from './contract.ts';
 
@@ -155,7 +156,7 @@ async function assertPartitionsHold(sql: Sql, oids: string, context: string): Pr
     if (Number(row!.count) > 0)
       throw new ArchiveError(
         'NotPossible',
-        `${context} ${row!.count} rows of ${name} belong into another partition with it. Take them out of that partition, and insert them again afterwards`,
+        `${context} ${name} has ${quantity(Number(row!.count), 'row that belongs', 'rows that belong')} in another partition with it. Take them out, and insert them again afterwards`,
       );
   }
 }

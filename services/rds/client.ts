@@ -4,4 +4,5 @@ export { type KeeperClient, Keepers } from './keepers.ts';
 export { passwordOf, readKey } from './passwords.ts';
 export { purgeDatabase } from './purge.ts';
 export { deleteTree, type RecordChange, Records } from './records.ts';
+export { rejectedParameters } from './rejected-parameters.ts';
 export { zookeeperAddresses } from './zookeeper.ts';

@@ -12,16 +12,39 @@ export type DiskLevel = (typeof DISK_LEVELS)[number];
 /** The last trial restore. */
 export const checkSchema = z.object({ atMs: z.number(), problem: z.string().optional() });
 
+const names = z.array(z.string());
+
+/** What the databases of an instance use. */
+const inventorySchema = z.object({
+  extensions: names,
+  /** Those that its build lacks. They are not among `extensions`. */
+  missingExtensions: names,
+  /** Those of ICU and of the C library, with the version that has sorted the indexes, and the one of the build. */
+  collations: z.array(z.object({ name: z.string(), recorded: z.string(), actual: z.string().nullable() })),
+  subscriptions: names,
+  logicalSlots: names,
+});
+export type Inventory = z.output<typeof inventorySchema>;
+
+/** The build of Postgres that an instance runs. `bin`: the directory of its programs. */
+export const buildRecordSchema = z.object({ bin: z.string(), version: z.string(), inventory: inventorySchema });
+export type BuildRecord = z.output<typeof buildRecordSchema>;
+
+/** `notes`: what the restore or upgrade that made the files has changed or left out. `rebuiltIndexes`: since Postgres started. */
+const inspectionSchema = z.object({ inventory: inventorySchema.optional(), notes: names, rebuiltIndexes: z.int() });
+export type Inspection = z.output<typeof inspectionSchema>;
+
 export const instanceSchema = z.object({
   node: z.string(),
   /** Of the record, as far as it is applied. */
   revision: z.int(),
-  /** `copying`: it makes its files, by a restore or from the primary. `resting`: the record says that it should not run. */
+  /** `copying`: it makes its files, by a restore or from the primary. `resting`: the record says that it should not run. `upgrading`: also while it rebuilds indexes. */
   state: z.enum(['resting', 'copying', 'starting', 'primary', 'standby', 'upgrading', 'upgraded', 'notUpgraded']),
   /** Why it does not run. */
   problem: z.string().optional(),
   /** Such as `18.6`. */
   version: z.string().optional(),
+  build: buildRecordSchema.optional(),
   /** Whether the routers lead clients here. */
   isRouted: z.boolean().optional(),
   /** Of the primary: those that follow it now. `lagBytes`: log that they have not applied. */
@@ -55,6 +78,8 @@ export const keeperService = defineService(KEEPER_SERVICE, {
   errors: RdsError,
   methods: {
     status: idempotentMethod({ request: named, response: instanceSchema, access: access('read') }),
+    /** Takes the inventory now, if Postgres runs. */
+    inspect: idempotentMethod({ request: named, response: inspectionSchema, access: access('run') }),
     /** Asks Postgres whether it accepts these values. `changed`: the names whose value is new. Errors: InvalidParameter. */
     checkParameters: idempotentMethod({
       request: named.extend({ parameters: z.record(z.string(), z.string()), changed: z.array(z.string()) }),

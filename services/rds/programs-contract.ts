@@ -13,7 +13,7 @@ export interface DatabasePrograms {
   /** Set if we are root: the user that runs the programs and owns the data. */
   runAs(): Promise<UserIds | undefined>;
   /** `preferred`: the directory of a build, which is taken if it still meets the needs. Otherwise the newest minor version. */
-  postgres(needs: Pick<Needs, 'version' | 'tools' | 'newest'>, preferred?: string): Promise<PostgresBuild>;
+  postgres(needs: Pick<Needs, 'version' | 'tools' | 'newest' | 'extensions'>, preferred?: string): Promise<PostgresBuild>;
   /** `packages`: the directory for PYTHONPATH. */
   patroni(): Promise<{ python: string; packages: string }>;
   pgbouncer(needs?: Pick<Needs, 'poolsReplication'>): Promise<string>;

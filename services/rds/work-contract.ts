@@ -99,6 +99,8 @@ export interface Needs {
   pool: boolean;
   /** The pool must pass on replication connections. */
   poolsReplication?: boolean;
+  /** Only a build with these extensions will do. */
+  extensions?: readonly string[] | undefined;
   /** Look for a newer minor version to install. */
   newest?: boolean;
 }

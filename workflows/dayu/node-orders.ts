@@ -10,7 +10,9 @@ const START_TIMEOUT_MS = 60_000;
 
 /** The agent limits the time of each request itself (healthyWithinMs, and the release's drain and stop times). Heartbeats show that the agent is alive. */
 export function agentOf(node: string) {
-  return proxyActivities<Pick<NodeActivities, 'deploy' | 'removeApplication' | 'observe' | 'prepareDatabaseNode' | 'cleanLogs'>>({
+  return proxyActivities<
+    Pick<NodeActivities, 'deploy' | 'removeApplication' | 'observe' | 'prepareDatabaseNode' | 'rejectedDatabaseParameters' | 'cleanLogs'>
+  >({
     taskQueue: tuboQueue(node),
     startToCloseTimeout: '3 days',
     scheduleToStartTimeout: START_TIMEOUT_MS,

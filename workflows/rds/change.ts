@@ -10,12 +10,12 @@ import {
   stayingNodes,
 } from '../../services/rds/core/change.ts';
 import { changeSchema, type DatabaseResult, switchoverSchema } from '../../services/rds/work-contract.ts';
-import { primaryIn, reopen, restartAll, switchTo } from './roles.ts';
-import { type DatabaseRun, type Facts, failure, long, orUndo, quick, withDatabase } from './run.ts';
+import { noteRebuild, prepareMove, primaryIn, reopen, restartAll, switchTo } from './roles.ts';
+import { type DatabaseRun, type Facts, failure, guardsMoves, long, orUndo, quick, withDatabase } from './run.ts';
 
 export function rdsChange(document: unknown): Promise<DatabaseResult> {
   return withDatabase(changeSchema, document, async (run, change) => {
-    const facts = await reopen(run);
+    let facts = await reopen(run);
     const { database } = run;
     const [before, after] = [settableOf(database), settableOf(database, change)];
     const instances = change.instances ?? database.instances;
@@ -35,9 +35,18 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
     const added =
       movesNodes || newKeepers ? await quick.chooseDatabaseNodes.executeWithOptions({ summary: 'look for room' }, [wanted]) : [];
     const isReplicated = database.isReplicated || added.length > 0;
+    let extensions: string[] = [];
+    if (added.length > 0 && guardsMoves()) {
+      extensions = await prepareMove(run, { changesPrimary: !staying.includes(primaryIn(run, facts)) });
+      facts = await run.look();
+    }
     const poolsReplication = startsPoolingReplication(before, after) && patched('pools-replication');
     if (added.length > 0 || (after.pool && !before.pool) || poolsReplication)
-      await run.prepare([...run.upOf(facts), ...added], { ...needsOf({ ...database, ...after, isReplicated }), poolsReplication });
+      await run.prepare([...run.upOf(facts), ...added], {
+        ...needsOf({ ...database, ...after, isReplicated }),
+        extensions,
+        poolsReplication,
+      });
     const changed = changedSettings(before, after);
     // Without a primary, a change of the settings may be what lets it start.
     const needsRestart =
@@ -108,6 +117,7 @@ async function handToPatroni(run: DatabaseRun): Promise<void> {
       await run.untilReady(nodes);
     },
   );
+  noteRebuild(run, await run.inspect());
 }
 
 /** If Postgres does not start with the new settings, it gets the old ones back. */

@@ -3,7 +3,8 @@ import { CancellationScope, uuid4 } from '@temporalio/workflow';
 import { needsOf } from '../../services/rds/core/change.ts';
 import { type Draft, emptyDraft } from '../../services/rds/core/new-database.ts';
 import { createSchema, type DatabaseResult, restoreSchema } from '../../services/rds/work-contract.ts';
-import { type DatabaseRun, failure, long, orUndo, quick, withDatabase } from './run.ts';
+import { agentOf } from '../dayu/node-orders.ts';
+import { type DatabaseRun, failure, guardsMoves, long, orUndo, quick, withDatabase } from './run.ts';
 
 export function rdsCreate(document: unknown): Promise<DatabaseResult> {
   return withDatabase(createSchema, document, async (run, create) => {
@@ -24,12 +25,25 @@ function assertNew({ name, record }: DatabaseRun): void {
   if (record) throw failure('DatabaseExists', `there is a database ${name} already; choose another name`);
 }
 
+/** The parameters are those of today, and the backup may have an older version of Postgres. */
+async function withoutRejectedParameters(run: DatabaseRun, draft: Draft, node: string): Promise<Draft> {
+  const { parameters, version } = draft;
+  if (Object.keys(parameters).length === 0) return draft;
+  const rejected = await agentOf(node).rejectedDatabaseParameters.executeWithOptions(run.step('check the parameters'), [
+    { needs: needsOf(draft), parameters },
+  ]);
+  const listed = rejected.map((name) => `${name}=${parameters[name]}`).join(', ');
+  if (listed) run.notes.add(`These parameters are left out, because Postgres ${version} does not accept them: ${listed}`);
+  return { ...draft, parameters: Object.fromEntries(Object.entries(parameters).filter(([name]) => !rejected.includes(name))) };
+}
+
 /** @returns what people should know besides */
-async function make(run: DatabaseRun, draft: Draft): Promise<string> {
-  const { instances, cpu, memoryMiB } = draft;
+async function make(run: DatabaseRun, planned: Draft): Promise<string> {
+  const { instances, cpu, memoryMiB } = planned;
   const wanted = { staying: [], leaving: [], instances, cpu, memoryMiB, before: { cpu: 0, memoryMiB: 0 } };
   const nodes = await quick.chooseDatabaseNodes.executeWithOptions({ summary: 'choose the nodes' }, [wanted]);
-  await run.prepare(nodes, needsOf(draft));
+  await run.prepare(nodes, needsOf(planned));
+  const draft = planned.origin && guardsMoves() ? await withoutRejectedParameters(run, planned, nodes[0]!) : planned;
   const id = uuid4().replaceAll('-', '').slice(0, 12);
   run.record = await CancellationScope.nonCancellable(() =>
     quick.addDatabase.executeWithOptions({ summary: 'record it' }, [{ draft, id, nodes }]),
@@ -39,6 +53,7 @@ async function make(run: DatabaseRun, draft: Draft): Promise<string> {
     await quick.checkDatabasePorts.executeWithOptions({ summary: 'check the ports of the routers' }, [{ name: run.name }]);
     await run.until(draft.origin ? 'restore its files' : 'make its files', { kind: 'ready', nodes });
     const problem = await run.backUp({ isNew: false });
+    if (draft.origin) await run.collectNotes();
     await run.change({ state: 'open' });
     await run.until('open it for clients', { kind: 'ready', nodes });
     return problem === null ? '' : `. The trial restore of its first backup failed: ${problem}`;

@@ -1,5 +1,6 @@
 /** Steps that change who is the primary, or restart instances. */
-import { type DatabaseRun, type Facts, failure, long } from './run.ts';
+import { changedCollations, notesOnRebuild } from '../../services/rds/core/build-mismatch.ts';
+import { type DatabaseRun, type Facts, failure, type Inspections, long, orUndo } from './run.ts';
 
 /** Takes back what an interrupted workflow has left in the record, and starts the keepers that are missing. */
 export async function reopen(run: DatabaseRun): Promise<Facts> {
@@ -23,6 +24,7 @@ export function primaryIn(run: DatabaseRun, { primary }: Facts): string {
 
 /** Only the synchronous standby can take over without a loss, so `to` becomes that first. `nodes`: those that follow it afterwards. */
 export async function switchTo(run: DatabaseRun, to: string, nodes: readonly string[]): Promise<void> {
+  await checkTakeover(run, to);
   await run.change({ nextPrimary: to });
   try {
     await run.until(`wait until ${to} has every commit`, { kind: 'synchronous', node: to });
@@ -30,7 +32,57 @@ export async function switchTo(run: DatabaseRun, to: string, nodes: readonly str
   } finally {
     await run.change({ nextPrimary: null });
   }
-  await run.until('wait for the standbys to follow it', { kind: 'ready', nodes, on: to });
+  await orUndo(
+    () => run.until('wait for the standbys to follow it', { kind: 'ready', nodes, on: to }),
+    async () => {
+      // It could not rebuild its indexes, and stays closed. When it stops, a standby takes over.
+      if (changedCollations((await run.inspect())[to]?.inventory).length > 0) await run.deploy([to], { restart: true });
+    },
+  );
+  noteRebuild(run, await run.inspect());
+}
+
+async function checkTakeover(run: DatabaseRun, to: string): Promise<void> {
+  const inspections = await run.inspect();
+  const used = extensionsIn(inspections);
+  const missing = inspections[to]?.inventory?.missingExtensions.filter((name) => used.includes(name)).join(', ');
+  if (missing)
+    throw failure('ProgramMissing', `${to} lacks the extension ${missing}, so it can't be the primary of ${run.name}. Install it there`);
+  const lacking = inspections[to]?.inventory?.collations.find(({ actual }) => actual === null);
+  if (lacking)
+    throw failure('ProgramMissing', `Postgres on ${to} lacks the library of the collation ${lacking.name}. Install a build with ICU there`);
+  warnOfSlots(run, inspections);
+}
+
+const extensionsIn = (inspections: Inspections): string[] => [
+  ...new Set(Object.values(inspections).flatMap((each) => each?.inventory?.extensions ?? [])),
+];
+
+/** For a change of the primary. */
+function warnOfSlots(run: DatabaseRun, inspections: Inspections): void {
+  const slots = Object.values(inspections).flatMap((each) => each?.inventory?.logicalSlots ?? []);
+  const warning = `Logical replication slots do not move to a new primary, so their clients must begin again: ${slots.join(', ')}`;
+  if (slots.length === 0 || run.notes.has(warning)) return;
+  run.step(warning);
+  run.notes.add(warning);
+}
+
+export function noteRebuild(run: DatabaseRun, inspections: Inspections): void {
+  for (const each of Object.values(inspections)) for (const note of notesOnRebuild(each?.rebuiltIndexes ?? 0)) run.notes.add(note);
+}
+
+/**
+ * Call this before the files meet another build. Keepers that still run an earlier release of Feitian would not check it, so they are restarted.
+ * `changesPrimary`: another instance will take over. @returns the extensions that the build must have
+ */
+export async function prepareMove(run: DatabaseRun, { changesPrimary }: { changesPrimary: boolean }): Promise<string[]> {
+  let inspections = await run.inspect();
+  if (Object.values(inspections).includes(null)) {
+    await restartAll(run);
+    inspections = await run.inspect();
+  }
+  if (changesPrimary) warnOfSlots(run, inspections);
+  return extensionsIn(inspections);
 }
 
 /** Starts all keepers anew: the standbys one by one, then the primary, after it has handed over. */

@@ -6,6 +6,7 @@ import {
   executeChild,
   isCancellation,
   ParentClosePolicy,
+  patched,
   proxyActivities,
   setCurrentDetails,
   setHandler,
@@ -37,7 +38,11 @@ export const long = proxyActivities<Activities>({
 });
 
 export type Facts = Awaited<ReturnType<Activities['lookAtDatabase']>>;
+export type Inspections = Awaited<ReturnType<Activities['inspectDatabase']>>;
 type RecordChange = Parameters<Activities['changeDatabase']>[0]['change'];
+
+/** Whether this run checks what a move of the files needs and leaves behind. Runs that began before those steps existed don't. */
+export const guardsMoves = (): boolean => patched('rds-guards-moves');
 
 export const failure = (type: RdsError['code'], message: string): ApplicationFailure =>
   ApplicationFailure.create({ nonRetryable: true, type, message });
@@ -62,7 +67,7 @@ export async function withDatabase<Document extends { database: string; user: st
     run.record = (await quick.lockDatabase.executeWithOptions({ summary: `lock ${name}` }, [lock])) ?? undefined;
     const summary = await work(run, parsed.data);
     run.end('done');
-    return { database: name, summary };
+    return { database: name, summary: [summary, ...run.notes].join('. ') };
   } catch (error) {
     run.end(isCancellation(error) ? 'cancelled' : 'failed');
     throw error instanceof RdsError ? failure(error.code, error.reason) : explained(error);
@@ -75,6 +80,8 @@ export class DatabaseRun {
   readonly name: string;
   readonly holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   readonly progress: DatabaseProgress;
+  /** What people should know besides the summary. */
+  readonly notes = new Set<string>();
   record: Database | undefined;
   readonly #user: string;
 
@@ -112,6 +119,15 @@ export class DatabaseRun {
 
   look(): Promise<Facts> {
     return quick.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
+  }
+
+  async inspect(): Promise<Inspections> {
+    return guardsMoves() ? await long.inspectDatabase.executeWithOptions({ summary: 'ask what the database uses' }, [this.database]) : {};
+  }
+
+  /** Adds to the result what the keepers say about the files that they have just made. */
+  async collectNotes(): Promise<void> {
+    for (const note of Object.values(await this.inspect()).flatMap((each) => each?.notes ?? [])) this.notes.add(note);
   }
 
   /** The nodes of the database that are up. */

@@ -2,18 +2,19 @@
  * Upgrades a database. For a minor version, the instances restart one after the other with the newer programs. For a major version:
  *
  *  1. pg_upgrade checks the database while it runs.
- *  2. Clients are shut out, and the standbys stop.
+ *  2. Clients are shut out, subscriptions are paused, and the standbys stop.
  *  3. The primary stops, and makes the files of the new version beside the old ones.
  *  4. The new version starts, and the standbys copy it.
  *  5. Clients are let in. Up to here, a failure brings the old version back, and no commit is lost.
  *  6. The old files are deleted when a backup of the new ones has been restored as a trial.
  */
 import { isCancellation } from '@temporalio/workflow';
+import { servesReads } from '../../services/rds/core/build-mismatch.ts';
 import { needsOf } from '../../services/rds/core/change.ts';
 import { type DatabaseResult, upgradeSchema } from '../../services/rds/work-contract.ts';
 import { rootOf } from '../root-of.ts';
-import { primaryIn, reopen, restartAll } from './roles.ts';
-import { type DatabaseRun, type Facts, failure, long, orUndo, quick, withDatabase } from './run.ts';
+import { noteRebuild, prepareMove, primaryIn, reopen, restartAll } from './roles.ts';
+import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long, orUndo, quick, withDatabase } from './run.ts';
 
 export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
   return withDatabase(upgradeSchema, document, async (run, { version }) => {
@@ -30,20 +31,38 @@ export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
 
 async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
   const { name, nodes, build } = run.database;
-  const newest = await run.prepare(nodes, { ...needsOf(run.database), newest: true });
-  if (nodes.every((node, i) => facts.versions[node] === newest[i]))
-    return `${name} runs ${describe(facts)}, the newest that its nodes have or can install`;
+  const extensions = await prepareMove(run, { changesPrimary: false });
+  const newest = await run.prepare(nodes, { ...needsOf(run.database), extensions, newest: true });
+  if (nodes.every((node, i) => facts.versions[node] === newest[i]) && !hasOddBuild(await run.inspect())) {
+    const limit = extensions.length === 0 ? '' : ` with its extensions (${extensions.join(', ')})`;
+    return `${name} runs ${describe(facts)}, the newest that its nodes have or can install${limit}`;
+  }
   await run.change({ build: build + 1 });
-  await restartAll(run);
+  await orUndo(
+    () => restartAll(run),
+    async (error) => {
+      if (!guardsMoves()) return;
+      run.step('return to the build from before');
+      await run.change({ build });
+      await restartAll(run);
+      if (!isCancellation(error))
+        throw failure('UpgradeFailed', `${name} stays on ${describe(facts)}, with all its data. ${rootOf(error).message}`);
+    },
+  );
+  noteRebuild(run, await run.inspect());
   return `${name} runs ${describe(await run.look())}`;
 }
+
+/** Such an instance chooses its build again, also if the version stays. */
+const hasOddBuild = (inspections: Inspections): boolean => Object.values(inspections).some((each) => !servesReads(each?.inventory));
 
 const describe = ({ versions }: Facts): string => `Postgres ${[...new Set(Object.values(versions))].sort().join(' and ')}`;
 
 async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
   const { name, id, nodes, version: from } = run.database;
-  await run.prepare(nodes, { ...needsOf(run.database), tools: true });
-  await run.prepare(nodes, { ...needsOf(run.database), tools: true, version: to });
+  const extensions = await prepareMove(run, { changesPrimary: false });
+  await run.prepare(nodes, { ...needsOf(run.database), extensions, tools: true });
+  await run.prepare(nodes, { ...needsOf(run.database), extensions, tools: true, version: to });
   await run.untilReady(nodes);
   const node = primaryIn(run, await run.look());
 
@@ -75,6 +94,7 @@ async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
   await run.change({ state: 'open' });
   await run.until('let the clients in', { kind: 'ready', nodes });
   await quick.forgetDatabaseVersion.executeWithOptions({ summary: `forget Postgres ${from}` }, [{ id, version: from }]);
+  await run.collectNotes();
   const summary = `${name} runs ${describe(await run.look())}`;
   const problem = await run.backUp({ isNew: false }).catch((error) => rootOf(error).message);
   if (problem !== null) return `${summary}. The old files stay until "feitian rds backup ${name}" succeeds; now it failed: ${problem}`;

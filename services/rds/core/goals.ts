@@ -39,10 +39,13 @@ export function waitingFor(goal: Goal, database: Database, instances: readonly D
       const state = on(goal.node)?.state;
       return state === 'upgraded' || state === 'notUpgraded' ? undefined : waitingOn(goal.node, on(goal.node));
     }
-    case 'synchronous':
+    case 'synchronous': {
+      const late = [primary, on(goal.node)].find((each) => each && each.revision < database.revision && each.problem === undefined);
+      if (late) return { why: `${late.node} has not applied the change` };
       return primary?.standbys?.some(({ node, isSynchronous }) => node === goal.node && isSynchronous)
         ? undefined
         : { why: `${goal.node} is not the synchronous standby` };
+    }
     case 'ready': {
       const troubled = [...goal.nodes.map(on), primary].find((each) => each?.problem !== undefined);
       if (troubled) return waitingOn(troubled.node, troubled);
@@ -60,6 +63,8 @@ export function waitingFor(goal: Goal, database: Database, instances: readonly D
 }
 
 function withoutPrimary({ nodes, state }: Database, instances: readonly DatabaseInstance[]): Waiting {
+  const rebuilding = instances.find((each) => each.state === 'upgrading');
+  if (rebuilding) return waitingOn(rebuilding.node, rebuilding);
   const first = instances.find(({ node }) => node === nodes[0]);
   return nodes.length === 1 || state === 'creating' ? waitingOn(nodes[0]!, first) : { why: 'there is no primary' };
 }

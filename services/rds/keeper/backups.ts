@@ -15,18 +15,20 @@ import { findSpan } from '../backup-store.ts';
 import { type Database, RdsError } from '../contract.ts';
 import { DROP_LOG_FREE_BYTES } from '../core/disk-level.ts';
 import { settingsOf } from '../core/postgres-settings.ts';
-import { checkSchema, type DatabaseInstance } from '../keeper-contract.ts';
-import { inEachDatabase, type Socket, urlOf } from './connect.ts';
+import { type BuildRecord, buildRecordSchema, checkSchema, type DatabaseInstance } from '../keeper-contract.ts';
+import { type Socket, urlOf } from './connect.ts';
 import { assertRoomForCopy } from './disk.ts';
 import type { Surroundings } from './engine.ts';
 import { discard } from './home.ts';
 import { restoreInto } from './make-data.ts';
 import { stateOf } from './postmaster-file.ts';
+import { verifyCopy } from './verify-copy.ts';
 
 /** Beside the data directory, which Patroni copies and empties. */
 export const REQUESTS = '../log-requests';
 
 const CHECK_FILE = 'check.json';
+const buildFile = (version: number): string => `build-${version}.json`;
 const CHECK_EVERY_MS = { passed: 7 * 86_400_000, failed: 3_600_000 };
 /** Less than the time that Postgres's command waits for an answer. */
 const STANDBY_WAIT = { ms: 55_000, everyMs: 500 };
@@ -56,6 +58,8 @@ export class InstanceBackups {
   #check: z.output<typeof checkSchema> | null | undefined;
   #checking: Promise<void> | undefined;
   #checkedBaseAtMs: number | undefined;
+  /** The record of the build that is in the store, or on its way there. */
+  #build: { text: string; storing: Promise<void> } | undefined;
   /** The last segment that the primary is known to have archived. */
   #primaryArchived = '';
 
@@ -86,6 +90,21 @@ export class InstanceBackups {
       this.#checking ??= this.#checkIfDue()
         .catch((error) => this.#options.surroundings.log.warn({ error: messageOf(error) }, 'backup.not_checked'))
         .finally(() => (this.#checking = undefined));
+  }
+
+  /** Of the primary: lets a restore choose the same build. Without the record it takes the newest one, so a failure is only logged. */
+  storeBuild(build: BuildRecord): Promise<void> {
+    const { surroundings, database, store } = this.#options;
+    const text = JSON.stringify(build);
+    if (this.#build?.text === text || !this.#status.moments || this.#status.problem) return this.#build?.storing ?? Promise.resolve();
+    const storing = Promise.resolve(this.#build?.storing)
+      .then(() => writeJson(store, buildFile(database().version), build))
+      .catch((error) => {
+        surroundings.log.warn({ error: messageOf(error) }, 'build.not_stored');
+        this.#build = undefined;
+      });
+    this.#build = { text, storing };
+    return storing;
   }
 
   /** Errors: BackupFailed. */
@@ -170,7 +189,7 @@ export class InstanceBackups {
 
   async #stopArchiver(): Promise<void> {
     const archiver = this.#archiver;
-    this.#archiver = this.#firstFlush = this.#check = undefined;
+    this.#archiver = this.#firstFlush = this.#check = this.#build = undefined;
     this.#status = {};
     await archiver?.stop();
   }
@@ -180,7 +199,7 @@ export class InstanceBackups {
     this.#check = (await readJson(this.#options.store, CHECK_FILE, checkSchema)) ?? null;
   }
 
-  /** Restores the newest moment, and reads every table, so that Postgres verifies its checksums. */
+  /** Restores the newest moment, and verifies it. */
   async #tryRestore(): Promise<void> {
     const { surroundings, database, store, bin } = this.#options;
     const { home, log } = surroundings;
@@ -192,7 +211,7 @@ export class InstanceBackups {
       await assertRoomForCopy(home, database().version);
       const span = await findSpan(store, 'latest');
       this.#checkedBaseAtMs = span.fromMs;
-      await restoreInto(files, { store, span, moment: 'latest' }, settings, readAllTables);
+      await restoreInto(files, { store, span, moment: 'latest' }, settings, verifyCopy);
     } catch (error) {
       signal.throwIfAborted();
       problem = reasonOf(error);
@@ -208,14 +227,9 @@ export class InstanceBackups {
 /** Without this file the archiver writes nothing, because the directory may be a disk that is not mounted. */
 export const claimStore = (store: BackupStore, { id }: Database): Promise<void> => writeJson(store, MARKER, { clusterDir: id });
 
+/** Undefined for backups that have no such record. */
+export const storedBuild = (store: BackupStore, version: number): Promise<BuildRecord | undefined> =>
+  readJson(store, buildFile(version), buildRecordSchema);
+
 /** Whether a standby can drop a file. The primary archives in order. The history of a timeline is repeated in that of the next one. */
 const isCovered = (file: string, archived: string): boolean => !isSegment(file) || placeOf(file) <= placeOf(archived);
-
-async function readAllTables(socket: Socket): Promise<void> {
-  await inEachDatabase(socket, async (sql) => {
-    await sql.unsafe('set enable_indexonlyscan = off; set enable_indexscan = off; set enable_bitmapscan = off');
-    const tables =
-      await sql`select oid::regclass::text as name from pg_class where relkind in ('r', 'm', 't') and relispopulated and relpersistence = 'p'`;
-    for (const { name } of tables) await sql.unsafe(`select count(*) from only ${name}`);
-  });
-}

@@ -7,6 +7,8 @@ export type Sql = postgres.Sql;
 export interface Socket {
   sockets: string;
   port: number;
+  /** For one on another node, whose host is in `sockets`. */
+  password?: string;
 }
 
 /** The keeper's own changes wait for no standby: the next primary makes them again. Nothing that people have set for their sessions applies. */
@@ -17,15 +19,19 @@ const SESSION = {
   default_transaction_isolation: 'read committed',
   statement_timeout: '0',
   search_path: 'pg_catalog',
+  role: 'none',
+  lock_timeout: '0',
+  idle_session_timeout: '0',
   log_min_duration_statement: '-1',
 };
 
 /** Opens one connection as the administrator, and closes it after `use`. */
-export async function withSql<T>({ sockets, port }: Socket, use: (sql: Sql) => Promise<T>, database = 'postgres'): Promise<T> {
+export async function withSql<T>({ sockets, port, password }: Socket, use: (sql: Sql) => Promise<T>, database = 'postgres'): Promise<T> {
   const sql = postgres({
     host: sockets,
     port,
     user: ADMIN,
+    password,
     database,
     max: 1,
     max_lifetime: null,
@@ -46,11 +52,21 @@ export async function withSql<T>({ sockets, port }: Socket, use: (sql: Sql) => P
 export const urlOf = ({ sockets, port }: Socket): string =>
   `postgres://${ADMIN}@localhost/postgres?${new URLSearchParams({ host: sockets, port: String(port), ...SESSION })}`;
 
+export const inDatabaseAt =
+  (socket: Socket) =>
+  <T>(name: string, use: (sql: Sql) => Promise<T>): Promise<T> =>
+    withSql(socket, use, name);
+
+/** Of the databases that accept connections. The limit -2 marks one that `drop database` has begun to delete. */
+export async function databaseNames(socket: Socket): Promise<string[]> {
+  const rows = await withSql(socket, (sql) => sql`select datname from pg_database where datallowconn and datconnlimit <> -2 order by 1`);
+  return rows.map(({ datname }) => datname);
+}
+
 /** Runs `use` in each database that accepts connections. */
 export async function inEachDatabase<T>(socket: Socket, use: (sql: Sql, name: string) => Promise<T>): Promise<T[]> {
-  const names = await withSql(socket, (sql) => sql`select datname from pg_database where datallowconn and datconnlimit <> -2 order by 1`);
   const results: T[] = [];
-  for (const { datname } of names) results.push(await withSql(socket, (sql) => use(sql, datname), datname));
+  for (const name of await databaseNames(socket)) results.push(await withSql(socket, (sql) => use(sql, name), name));
   return results;
 }
 

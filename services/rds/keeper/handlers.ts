@@ -21,6 +21,7 @@ export function keeperCalls(keeper: Keeper, surroundings: Surroundings) {
   const done = (): Record<string, never> => ({});
   return implement(keeperService, {
     status: async ({ database }) => named(database).status,
+    inspect: ({ database }) => named(database).inspect(),
     checkParameters: async ({ database, parameters: settings, changed }, { signal }) => ({
       needsRestart: await checkParameters(surroundings, primary(database), { settings, changed, signal }),
     }),
@@ -30,11 +31,11 @@ export function keeperCalls(keeper: Keeper, surroundings: Surroundings) {
       return {};
     },
     switchover: ({ database, to }) => primary(database).engine!.switchover(to).then(done),
-    flushLog: ({ database }) => primary(database).backups.flush().then(done),
-    backUp: async ({ database, isNew }) => ({ problem: await primary(database).backups.backUp(isNew) }),
+    flushLog: ({ database }) => primary(database).flush().then(done),
+    backUp: async ({ database, isNew }) => ({ problem: await primary(database).backUp(isNew) }),
     async checkUpgrade({ database, to }, { signal }) {
       const { socket } = primary(database);
-      return await checkUpgrade(await keeper.upgradeOf(to, signal), socket.port).then(done);
+      return await checkUpgrade(await keeper.upgradeOf(to, signal), socket).then(done);
     },
   });
 }

@@ -1,5 +1,5 @@
 /** The keeper of one instance. It does what the record says (core/duty.ts), and begins again when that changes or fails. */
-import { readFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { reasonOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
@@ -8,24 +8,25 @@ import { findSpan, storeOf } from '../backup-store.ts';
 import { type Database, RdsError } from '../contract.ts';
 import { type Duty, dutyOf } from '../core/duty.ts';
 import { accessRules, settingsOf } from '../core/postgres-settings.ts';
-import type { DatabaseInstance } from '../keeper-contract.ts';
+import type { DatabaseInstance, Inspection } from '../keeper-contract.ts';
 import type { Keepers } from '../keepers.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
-import { claimStore } from './backups.ts';
+import { claimStore, storedBuild } from './backups.ts';
+import { Builds } from './builds.ts';
 import type { Surroundings } from './engine.ts';
 import { discard, hasData, writeOwn } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
 import { makeData } from './make-data.ts';
-import { RULES_FILE } from './private-postgres.ts';
+import { readNotes } from './notes.ts';
+import { RULES_FILE, withPrivatePostgres } from './private-postgres.ts';
 import { InstanceRoutes } from './routes.ts';
 import { GaveUp, RunningInstance } from './running.ts';
+import { pauseSubscriptions } from './subscriptions.ts';
 import { type Upgrade, upgradeData } from './upgrade-data.ts';
-import { applyUsers } from './users.ts';
 
 /** The first new start comes at once. One that fails again waits. One that has given up leaves the standbys time to take over. */
 const AGAIN_MS = { first: 200, later: 3_000, gaveUp: 8_000 };
 const LOOK_FOR_PRIMARY_MS = 500;
-const BUILD_FILE = 'build.json';
 
 export interface KeeperOptions {
   surroundings: Surroundings;
@@ -38,7 +39,8 @@ export class Keeper {
   readonly #options: KeeperOptions;
   readonly #routes: InstanceRoutes;
   /** These change with a restart of the keeper, so that the instances change one after the other. */
-  readonly #atStart: Pick<Database, 'pool' | 'build'>;
+  readonly #atStart: Pick<Database, 'pool'>;
+  readonly #builds: Builds;
   readonly #stopping = new AbortController();
   readonly #working: Promise<void>;
   /** The last record. It is `#isGone` if the database was removed. */
@@ -51,6 +53,7 @@ export class Keeper {
   constructor(options: KeeperOptions, database: Database) {
     this.#options = options;
     this.#database = this.#atStart = database;
+    this.#builds = new Builds(options.surroundings, database.build);
     const { ports } = options.surroundings;
     this.#routes = new InstanceRoutes(
       options.surroundings,
@@ -84,13 +87,21 @@ export class Keeper {
     await this.#working;
   }
 
+  async inspect(): Promise<Inspection> {
+    const { running } = this;
+    const notes = await readNotes(this.#options.surroundings.home, this.#database.version);
+    return { inventory: await running?.takeInventory(), notes, rebuiltIndexes: running?.guard.rebuiltIndexes ?? 0 };
+  }
+
   async upgradeOf(to: number, signal: AbortSignal): Promise<Upgrade> {
-    const { home, output, programs } = this.#options.surroundings;
-    const { version } = this.#database;
-    const [old, next] = [await this.#build(version, true), await programs.postgres({ version: to, tools: true })];
+    const { home, output } = this.#options.surroundings;
+    const { name, parameters, version } = this.#database;
+    const [old, next] = [await this.#builds.choose(version, true), await this.#builds.choose(to, true)];
     return {
       home,
       output,
+      name,
+      parameters,
       from: { version, bin: old.bin },
       to: { version: to, bin: next.bin },
       settings: settingsOf(this.#database),
@@ -145,8 +156,7 @@ export class Keeper {
     const { surroundings, pangu } = this.#options;
     const { version, isReplicated } = this.#database;
     this.#state = 'copying';
-    const build = await this.#build(version, isReplicated);
-    await this.#ensureData(build, signal).finally(() => (this.#state = 'starting'));
+    const build = await this.#ensureData(signal).finally(() => (this.#state = 'starting'));
     signal.throwIfAborted();
     // The instance keeps its version and its kind to its end, whatever the record says by then.
     const database = (): Database => ({ ...this.#database, version, isReplicated });
@@ -162,19 +172,21 @@ export class Keeper {
       routes: this.#routes,
       pool: this.#atStart.pool,
       keepersAlive: async () => (await this.#options.keepers.of(this.#database)).size,
+      instances: () => this.#options.keepers.instances(this.#database),
+      onInventory: (inventory) => this.#builds.record(inventory),
       onProblem,
       signal,
     });
     await this.running.run().finally(() => (this.running = undefined));
   }
 
-  /** A standby gets its files from Patroni. Nothing ever takes the place of lost files by itself. */
-  async #ensureData({ bin }: PostgresBuild, signal: AbortSignal): Promise<void> {
+  /** A standby gets its files from Patroni. Nothing ever takes the place of lost files by itself. @returns the build to run them with */
+  async #ensureData(signal: AbortSignal): Promise<PostgresBuild> {
     const { surroundings, pangu } = this.#options;
     const { home, node, key } = surroundings;
     const database = this.#database;
     const { version, state, nodes, origin, isReplicated } = database;
-    if (await hasData(home, version)) return;
+    if (await hasData(home, version)) return await this.#prepareStart(signal);
     if (state !== 'creating' || nodes[0] !== node) {
       if (isReplicated) return await this.#prepareCopy(signal);
       throw new RdsError(
@@ -185,34 +197,45 @@ export class Keeper {
     await claimStore(storeOf(database, pangu), database);
     await writeOwn(home, RULES_FILE, accessRules(true));
     const store = origin && storeOf(origin, pangu);
-    const source = store && { store, span: await findSpan(store, origin.moment), moment: origin.moment };
+    const source = store && {
+      store,
+      span: await findSpan(store, origin.moment),
+      moment: origin.moment,
+      build: await storedBuild(store, version),
+    };
+    const build = await this.#builds.choose(version, isReplicated, source?.build);
     const settings = { ...settingsOf(database), archive_mode: 'off' };
-    await makeData({ ...surroundings, bin, signal }, database, {
-      source,
-      settings,
-      prepare: (socket) => applyUsers(socket, database, key),
-    });
+    await makeData({ ...surroundings, bin: build.bin, signal }, database, { source, settings, key });
+    return build;
+  }
+
+  /** Subscriptions would write at once, before it is known whether the indexes fit the build. They are resumed after that check. */
+  async #prepareStart(signal: AbortSignal): Promise<PostgresBuild> {
+    const { surroundings } = this.#options;
+    const { version, nodes, isReplicated } = this.#database;
+    const build = await this.#builds.choose(version, isReplicated);
+    const isAlone = nodes.length === 1 && !existsSync(surroundings.home.at(`${version}/standby.signal`));
+    if (isAlone && (await this.#builds.inventory())?.subscriptions.length !== 0) {
+      const files = { ...surroundings, bin: build.bin, directory: String(version), signal };
+      await withPrivatePostgres(files, settingsOf(this.#database), pauseSubscriptions);
+    }
+    return build;
   }
 
   /** Waits for a primary, which Patroni would look for only every 10 s. Then removes what an interrupted copy has left, with which Patroni would do nothing. */
-  async #prepareCopy(signal: AbortSignal): Promise<void> {
+  async #prepareCopy(signal: AbortSignal): Promise<PostgresBuild> {
+    const { version } = this.#database;
     this.#state = 'starting';
-    while (!signal.aborted && !(await this.#primary())) await pause(LOOK_FOR_PRIMARY_MS, signal);
-    signal.throwIfAborted();
-    await discard(this.#options.surroundings.home, this.#database.version);
+    for (; ; await pause(LOOK_FOR_PRIMARY_MS, signal)) {
+      signal.throwIfAborted();
+      const primary = await this.#primary();
+      if (!primary) continue;
+      await discard(this.#options.surroundings.home, version);
+      return await this.#builds.choose(version, true, primary.build);
+    }
   }
 
   async #primary(): Promise<DatabaseInstance | undefined> {
     return (await this.#options.keepers.primary(this.#database))?.instance;
-  }
-
-  /** Another build may have other extensions, so an instance changes it only with an upgrade. */
-  async #build(version: number, tools: boolean): Promise<PostgresBuild> {
-    const { home, programs } = this.#options.surroundings;
-    const kept = JSON.parse(await readFile(home.at(BUILD_FILE), 'utf8').catch(() => '{}')) as { build?: number; bin?: string };
-    const { build } = this.#atStart;
-    const found = await programs.postgres({ version, tools }, kept.build === build ? kept.bin : undefined);
-    if (kept.build !== build || kept.bin !== found.bin) await writeOwn(home, BUILD_FILE, JSON.stringify({ build, bin: found.bin }));
-    return found;
   }
 }

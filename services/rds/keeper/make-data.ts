@@ -1,14 +1,23 @@
 /** Makes the first files of a database, empty or from a backup. They get their final name only when they are complete. */
 import { rename } from 'node:fs/promises';
-import { replayLog, type Span, unpackBase } from '../../archive/client.ts';
+import { adoptCollations, replayLog, type Span, unpackBase } from '../../archive/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
-import { ADMIN, type Database } from '../contract.ts';
+import { ADMIN, type Database, RdsError } from '../contract.ts';
+import { notesOnRebuild } from '../core/build-mismatch.ts';
+import { takesPlaceOf } from '../core/new-database.ts';
 import type { Settings } from '../core/postgres-settings.ts';
+import { isCarried, notesOnLeftOut, type SystemSetting } from '../core/system-settings.ts';
+import type { BuildRecord } from '../keeper-contract.ts';
 import { runTool } from './child.ts';
-import { quoteName, type Socket, withSql } from './connect.ts';
+import { inDatabaseAt, quoteName, type Socket, withSql } from './connect.ts';
 import { discard } from './home.ts';
+import { inventoryOf } from './inventory.ts';
+import { writeNotes } from './notes.ts';
+import { applyRoles, renameCopy } from './owner.ts';
 import { type Files, withPrivatePostgres } from './private-postgres.ts';
+import { detachSubscriptions } from './subscriptions.ts';
+import { readSystemSettings, storedSystemSettings, writeSystemSettings } from './system-settings.ts';
 
 /** The order of text does not depend on a library of the machine, so it is the same on all nodes and in all builds. */
 export async function initialize(files: Files, version: number): Promise<void> {
@@ -27,42 +36,75 @@ export interface Source {
   store: BackupStore;
   span: Span;
   moment: number | 'latest';
+  /** What the original last ran with this major version, if its backups say so. */
+  build?: BuildRecord | undefined;
 }
 
-/** Runs `use` when the moment is restored. */
-export async function restoreInto<T>(files: Files, source: Source, settings: Settings, use: (socket: Socket) => Promise<T>): Promise<T> {
+/** Runs `use` when the moment is restored. It gets the settings of `alter system` in the base backup, which do not apply to this Postgres. */
+export async function restoreInto<T>(
+  files: Files,
+  source: Source,
+  settings: Settings,
+  use: (socket: Socket, ofBase: SystemSetting[]) => Promise<T>,
+): Promise<T> {
   const { home, directory } = files;
   const [dataDir, { runAs }] = [home.at(directory), home];
   await discard(home, directory);
   // `tar` refuses to write through a link, such as the one in /proc.
   await unpackBase(source.store, source.span, `${home.real}/${directory}`, runAs);
   await discard(home, `${directory}/patroni.dynamic.json`);
-  return await replayLog({ ...source, dataDir, runAs }, (recovery) => withPrivatePostgres(files, { ...settings, ...recovery }, use));
+  const ofBase = await readSystemSettings(home, directory);
+  await writeSystemSettings(home, directory, []);
+  // Extensions may have tables or indexes whose log only their library can replay.
+  const libraries = ofBase.filter(({ name }) => name === 'shared_preload_libraries').map(({ name, value }) => [name, value]);
+  return await replayLog({ ...source, dataDir, runAs }, (recovery) =>
+    withPrivatePostgres(files, { ...settings, ...Object.fromEntries(libraries), ...recovery }, (socket) => use(socket, ofBase)),
+  );
 }
 
-/** `source`: for a restore. `prepare` runs in the new Postgres before anybody else can connect. */
+/** `source`: for a restore. Errors: PostgresFailed, ProgramMissing, and those of the archive. */
 export async function makeData(
   files: Omit<Files, 'directory'>,
-  { name, version, origin }: Database,
-  { source, settings, prepare }: { source: Source | undefined; settings: Settings; prepare(socket: Socket): Promise<void> },
+  database: Database,
+  { source, settings, key }: { source: Source | undefined; settings: Settings; key: string },
 ): Promise<void> {
+  const { name, version } = database;
   const made = { ...files, directory: `${version}.new` };
-  const own = quoteName(name);
-  const finish = (statements: readonly string[]) => async (socket: Socket) => {
-    await withSql(socket, async (sql) => {
-      for (const statement of statements) await sql.unsafe(statement);
-    });
-    await prepare(socket);
-  };
   if (source) {
-    const old = quoteName(origin!.name);
-    const renames = old === own ? [] : [`alter role ${old} rename to ${own}`, `alter database ${old} rename to ${own}`];
-    await restoreInto(made, source, settings, finish([...renames, 'update pg_subscription set subenabled = false']));
+    const notes = await restoreInto(made, source, settings, async (socket, ofBase) => {
+      const restored = (await storedSystemSettings(socket)) ?? ofBase.filter(isCarried);
+      const notes = [...(await adoptCopy(socket, database, source, key)), ...notesOnLeftOut(ofBase)];
+      await writeSystemSettings(made.home, made.directory, restored);
+      return notes;
+    });
+    await writeNotes(made.home, version, notes);
   } else {
     await initialize(made, version);
-    await withPrivatePostgres(made, settings, finish([`create role ${own}`, `create database ${own} owner ${own}`]));
+    await withPrivatePostgres(made, settings, async (socket) => {
+      const own = quoteName(name);
+      for (const text of [`create role ${own}`, `create database ${own} owner ${own}`]) await withSql(socket, (sql) => sql.unsafe(text));
+      await applyRoles(socket, database, key);
+    });
   }
   await putInPlace(made, version);
+}
+
+/** Makes restored files fit this build and the new database. @returns notes for people */
+async function adoptCopy(socket: Socket, database: Database, { moment, build }: Source, key: string): Promise<string[]> {
+  const { name, version, origin } = database;
+  const missing = (await inventoryOf(socket)).missingExtensions.join(', ');
+  if (missing)
+    throw new RdsError(
+      'ProgramMissing',
+      `the backup uses the extension ${missing}, which Postgres ${version} lacks on this node. Install it, and restore again`,
+    );
+  const slots = build?.inventory.logicalSlots.join(', ');
+  return [
+    ...notesOnRebuild(await adoptCollations(inDatabaseAt(socket))),
+    ...(await renameCopy(socket, database, origin!.name, key)),
+    ...(await detachSubscriptions(socket, takesPlaceOf(name, origin!) && moment === 'latest')),
+    ...(slots ? [`Backups have no replication slots, so it lacks these: ${slots}`] : []),
+  ];
 }
 
 export async function putInPlace({ home, directory }: Files, version: number): Promise<void> {

@@ -22,20 +22,27 @@ export const privateSocket = ({ home, directory }: Pick<Files, 'home' | 'directo
   port: directory === 'trial' ? PORTS.trial : PORTS.other,
 });
 
-/** Without a command, a Postgres that archives keeps its log for the next one. */
-export async function writePrivateSettings(files: Files, settings: Settings): Promise<void> {
-  const { home, directory } = files;
+/** These are on the command line, because `alter system` overrides the file. */
+function ownSettings(files: Files): Settings {
   const { sockets, port } = privateSocket(files);
-  const own = {
+  return {
     listen_addresses: '',
     port: String(port),
     unix_socket_directories: sockets,
-    hba_file: home.at(RULES_FILE),
+    hba_file: files.home.at(RULES_FILE),
     autovacuum: 'off',
     // A subscription in a copy would take changes away from the original.
     max_logical_replication_workers: '0',
   };
-  await writeOwn(home, `${directory}/postgresql.conf`, settingsText({ archive_mode: 'off', ...settings, ...own }));
+}
+
+/** Without a command, a Postgres that archives keeps its log for the next one. */
+export async function writePrivateSettings(files: Files, settings: Settings): Promise<void> {
+  await writeOwn(
+    files.home,
+    `${files.directory}/postgresql.conf`,
+    settingsText({ archive_mode: 'off', ...settings, ...ownSettings(files) }),
+  );
 }
 
 /** Starts it, waits without a limit until it has recovered, runs `use`, and stops it. Errors: PostgresFailed, the signal's reason. */
@@ -44,7 +51,8 @@ export async function withPrivatePostgres<T>(files: Files, settings: Settings, u
   await writePrivateSettings(files, settings);
   signal.throwIfAborted();
   const write = (line: string): void => files.output.write(`${directory}: ${line}`);
-  const child = startChild({ home, output: { write } }, [`${bin}/postgres`, '-D', home.at(directory)]);
+  const options = Object.entries(ownSettings(files)).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
+  const child = startChild({ home, output: { write } }, [`${bin}/postgres`, '-D', home.at(directory), ...options]);
   let hasEnded = false;
   void child.ended.then(() => (hasEnded = true));
   const quit = (): void => child.signal('SIGQUIT');

@@ -9,13 +9,15 @@ import { systemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type Loop, type LoopOptions, startLoop } from '../../base/loop.ts';
 import { ADMIN, type Database } from '../contract.ts';
+import { servesReads } from '../core/build-mismatch.ts';
 import { LAG_BYTES_MAX } from '../core/goals.ts';
 import { isIsolated, noteReplies, type Replies } from '../core/isolation.ts';
 import { accessRules, REPLICATOR, refusesWrites, settingsOf, settingsText } from '../core/postgres-settings.ts';
 import { ROUTES, STOP_MS_MAX } from '../core/service.ts';
-import type { DatabaseInstance } from '../keeper-contract.ts';
+import type { DatabaseInstance, Inventory } from '../keeper-contract.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
 import { type BackupsOptions, InstanceBackups, REQUESTS } from './backups.ts';
+import { BuildGuard, type GuardOptions, type Role } from './build-guard.ts';
 import type { Child } from './child.ts';
 import { type Socket, withSql } from './connect.ts';
 import { DiskUse, probeDisk } from './disk.ts';
@@ -23,6 +25,7 @@ import { type Engine, type EngineView, SETTINGS_FILE } from './engine.ts';
 import { keepVersions, writeOwn } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
 import { type Look, lookAt } from './look.ts';
+import { applyRoles } from './owner.ts';
 import { startPatroni } from './patroni.ts';
 import { startPlain } from './plain.ts';
 import { startPooler } from './pooler.ts';
@@ -31,7 +34,6 @@ import { stateOf } from './postmaster-file.ts';
 import { RULES_FILE } from './private-postgres.ts';
 import { keepReadersGranted } from './readers.ts';
 import type { InstanceRoutes } from './routes.ts';
-import { applyUsers } from './users.ts';
 import { Watchdog } from './watchdog.ts';
 
 /** Clients wait while there is no primary, so the looks are closer then. */
@@ -40,6 +42,7 @@ const LOOK_EVERY_MS = { running: 1_000, waiting: 250 };
 const READS_WITHOUT_PRIMARY_MS = 30_000;
 
 const CHECKPOINT_EVERY_MS = 10_000;
+const ASK_STANDBYS_EVERY_MS = 3_000;
 
 /** The keeper has killed the instance, so that another one can take over. */
 export class GaveUp extends Error {
@@ -48,13 +51,17 @@ export class GaveUp extends Error {
   }
 }
 
-export interface RunningOptions extends Pick<BackupsOptions, 'surroundings' | 'database' | 'store' | 'primary' | 'signal'> {
+export interface RunningOptions
+  extends Pick<BackupsOptions, 'surroundings' | 'database' | 'store' | 'primary' | 'signal'>,
+    Pick<GuardOptions, 'onInventory'> {
   build: PostgresBuild;
   routes: InstanceRoutes;
   /** As the record was when the keeper started. */
   pool: boolean;
   /** How many keepers Nuwa knows. */
   keepersAlive(): Promise<number>;
+  /** What those that answer say about themselves. */
+  instances(): Promise<DatabaseInstance[]>;
   /** Called with the reason when Postgres can't start, and without one when it runs. */
   onProblem(problem: string | undefined): void;
 }
@@ -62,6 +69,7 @@ export interface RunningOptions extends Pick<BackupsOptions, 'surroundings' | 'd
 export class RunningInstance {
   readonly socket: Socket;
   readonly backups: InstanceBackups;
+  readonly guard: BuildGuard;
   engine: Engine | undefined;
   /** Undefined while Postgres accepts no connections. */
   look: Look | undefined;
@@ -80,6 +88,8 @@ export class RunningInstance {
   #lookedAtMs = 0;
   #problem: string | undefined;
   #copying: Promise<void> | undefined;
+  /** Nodes whose standby serves no reads, because its build does not fit. */
+  #unfitNodes: string[] = [];
 
   constructor(options: RunningOptions) {
     this.#options = options;
@@ -90,6 +100,7 @@ export class RunningInstance {
       isBusy: watchActivity(home),
       claimsReady: async () => /^(ready|standby)$/.test((await stateOf(home.at(options.database().version)))?.state ?? ''),
     });
+    this.guard = new BuildGuard({ ...options, socket: this.socket });
     this.backups = new InstanceBackups({ ...options, socket: this.socket, bin: options.build.bin });
   }
 
@@ -98,13 +109,20 @@ export class RunningInstance {
   }
 
   get status(): Omit<DatabaseInstance, 'node'> {
-    const { look, backups } = this;
-    const problem = this.#watchdog.problem ?? this.#problem;
-    const known = { revision: this.#applied.revision, version: this.#options.build.version, disk: this.#disk.now, problem };
+    const { look, backups, guard } = this;
+    const problem = this.#watchdog.problem ?? guard.problem ?? this.#problem;
+    const known = {
+      revision: this.#applied.revision,
+      version: this.#options.build.version,
+      build: guard.record,
+      disk: this.#disk.now,
+      problem,
+    };
     if (!look || (!look.isStandby && !this.#isPrimary)) return { ...known, state: this.#view.isCopying ? 'copying' : 'starting' };
     const { connections, lostSlots } = look;
     const running = { ...known, connections, needsRestart: look.needsRestart || this.#view.needsRestart };
     if (look.isStandby) return { ...running, state: 'standby' };
+    if (guard.isClosed) return { ...running, state: 'upgrading' };
     const isRouted = this.#applied.isPrimary && this.#options.routes.isIn;
     return {
       ...running,
@@ -126,6 +144,35 @@ export class RunningInstance {
 
   get #isPrimary(): boolean {
     return this.look?.isStandby === false && this.#view.isLeader;
+  }
+
+  get #role(): Role | undefined {
+    return this.#isPrimary ? 'primary' : this.look?.isStandby ? 'standby' : undefined;
+  }
+
+  /** Undefined while Postgres does not run. */
+  async takeInventory(): Promise<Inventory | undefined> {
+    const role = this.#role;
+    return role && (await this.guard.check(role));
+  }
+
+  /** Of the primary: resolves when the backups have everything that a restore needs. Errors: BackupFailed. */
+  async flush(): Promise<void> {
+    await this.backups.flush();
+    await this.#storeBuild();
+  }
+
+  /** Of the primary. See `InstanceBackups.backUp`. */
+  async backUp(isNew: boolean): Promise<string | undefined> {
+    const problem = await this.backups.backUp(isNew);
+    await this.#storeBuild();
+    return problem;
+  }
+
+  /** Backups must not fail for want of a new inventory. */
+  async #storeBuild(): Promise<void> {
+    await this.takeInventory().catch(() => {});
+    if (this.guard.record) await this.backups.storeBuild(this.guard.record);
   }
 
   /** For a standby that needs log which the primary no longer has. */
@@ -210,6 +257,10 @@ export class RunningInstance {
     // Without standbys, nobody could do better.
     if (!database().isReplicated) return;
     every('isolation', LOOK_EVERY_MS.running, () => this.#lookWhetherIsolated());
+    every('standbys', ASK_STANDBYS_EVERY_MS, async (): Promise<void> => {
+      const instances = this.#isPrimary ? await this.#options.instances().catch(() => undefined) : [];
+      if (instances) this.#unfitNodes = instances.filter(({ build }) => !servesReads(build?.inventory)).map(({ node }) => node);
+    });
     this.#watchdog.heard('the disk');
     every('probe', 2 * LOOK_EVERY_MS.running, async (): Promise<void> => {
       await probeDisk(home);
@@ -228,21 +279,28 @@ export class RunningInstance {
     const { look } = this;
     if (look?.isStreaming) this.#streamedAtMs = performance.now();
     const isFresh = performance.now() - this.#streamedAtMs < READS_WITHOUT_PRIMARY_MS;
-    const hasReaders = look?.standbys.some(({ lagBytes }) => lagBytes <= LAG_BYTES_MAX);
-    if (this.#isPrimary) this.#options.routes.set(hasReaders ? [ROUTES.port] : [ROUTES.port, ROUTES.readPort]);
+    const hasReaders = look?.standbys.some(({ node, lagBytes }) => lagBytes <= LAG_BYTES_MAX && !this.#unfitNodes.includes(node));
+    if (!this.#role || !this.guard.admits(this.#role)) this.#options.routes.set([]);
+    else if (this.#isPrimary) this.#options.routes.set(hasReaders ? [ROUTES.port] : [ROUTES.port, ROUTES.readPort]);
     else this.#options.routes.set(look?.isStandby && isFresh && look.lagBytes <= LAG_BYTES_MAX ? [ROUTES.readPort] : []);
   }
 
   async #apply(engine: Engine, signal: AbortSignal): Promise<void> {
     const { surroundings } = this.#options;
     const [database, look, isPrimary] = [this.#options.database(), this.look, this.#isPrimary];
+    const role = this.#role;
+    if (role) await this.guard.checkIfDue(role);
     await this.#writeSettings(database);
     if (!look || signal.aborted) return;
+    this.#route();
     this.backups.follow(!isPrimary);
     await this.#enforce(database, look);
+    if (isPrimary && !(await this.guard.prepare(database))) return;
+    if (isPrimary) void this.backups.storeBuild(this.guard.record!);
     if (database.revision === this.#applied.revision && isPrimary === this.#applied.isPrimary) return;
     try {
-      if (isPrimary) await applyUsers(this.socket, database, surroundings.key);
+      if (isPrimary) await applyRoles(this.socket, database, surroundings.key);
+      if (look.isStreaming && database.nextPrimary === surroundings.node) await this.guard.copySettings();
       await engine.apply(database, isPrimary);
       await keepVersions(surroundings.home, [database.version, database.oldVersion, database.upgrade?.to]);
       this.#problem = undefined;
@@ -265,13 +323,14 @@ export class RunningInstance {
   }
 
   #isClosed({ state }: Database): boolean {
-    return state !== 'open' || this.#disk.now?.level === 'closed';
+    return state !== 'open' || this.#disk.now?.level === 'closed' || this.guard.isClosed;
   }
 
   async #enforce(database: Database, look: Look): Promise<void> {
     const isFull = !look.isStandby && refusesWrites(this.#disk.now?.level ?? 'ok');
     const isClosed = this.#isClosed(database);
-    const hasOldSlots = look.isStandby && look.logicalSlots > 0;
+    // Patroni starts a primary as a standby too, but that one follows nobody.
+    const hasOldSlots = look.isStreaming && look.logicalSlots > 0;
     if (this.#loaded === this.#written && !isFull && !isClosed && !hasOldSlots) return;
     await withSql(this.socket, async (sql) => {
       const isNew = this.#loaded !== this.#written;

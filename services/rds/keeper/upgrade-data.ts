@@ -1,17 +1,28 @@
 /** Makes the files of a new major version beside the old ones, with pg_upgrade. It copies, so the old files stay as they are. */
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { liftLimits } from '../../archive/client.ts';
 import { hasCode } from '../../base/errors.ts';
-import { ADMIN, RdsError } from '../contract.ts';
+import { ADMIN, type Database, RdsError } from '../contract.ts';
+import { notesOnRebuild } from '../core/build-mismatch.ts';
+import { LogReader } from '../core/log-reader.ts';
 import type { Settings } from '../core/postgres-settings.ts';
+import { isCarried, notesOnLeftOut } from '../core/system-settings.ts';
+import { explainUpgradeFailure } from '../core/upgrade-failure.ts';
+import { rejectedParameters } from '../rejected-parameters.ts';
 import { runTool, type Starter } from './child.ts';
 import { inEachDatabase, type Socket } from './connect.ts';
 import { assertRoomForCopy } from './disk.ts';
 import { discard } from './home.ts';
 import { initialize, putInPlace } from './make-data.ts';
+import { writeNotes } from './notes.ts';
 import { type Files, withPrivatePostgres, writePrivateSettings } from './private-postgres.ts';
+import { KEEPS_REPLICATION_FROM, prepareSlots } from './slots.ts';
+import { readSubscriptionStates, writeSubscriptionStates } from './subscriptions.ts';
+import { readSystemSettings, writeSystemSettings } from './system-settings.ts';
+import { adoptTextRules, readTextRules } from './text-rules.ts';
 
-export interface Upgrade extends Starter {
+export interface Upgrade extends Starter, Pick<Database, 'name' | 'parameters'> {
   from: { version: number; bin: string };
   to: { version: number; bin: string };
   settings: Settings;
@@ -21,10 +32,15 @@ export interface Upgrade extends Starter {
 const oldFiles = ({ from, ...rest }: Upgrade): Files => ({ ...rest, bin: from.bin, directory: String(from.version) });
 const newFiles = ({ to, ...rest }: Upgrade): Files => ({ ...rest, bin: to.bin, directory: `${to.version}.new` });
 
-/** `port`: of the old Postgres, which keeps running. Errors: PostgresFailed, NoRoom. */
-export async function checkUpgrade(upgrade: Upgrade, port: number): Promise<void> {
+/** `socket`: of the old Postgres, which keeps running. Errors: PostgresFailed, InvalidParameter, NoRoom. */
+export async function checkUpgrade(upgrade: Upgrade, socket: Socket): Promise<void> {
   await assertRoomForCopy(upgrade.home, upgrade.from.version);
-  await runUpgrade(upgrade, ['--check', '--old-port', String(port)]).finally(() => discard(upgrade.home, newFiles(upgrade).directory));
+  await assertKnownParameters(upgrade);
+  await prepareSlots(socket, upgrade.from.version, false);
+  await readSubscriptionStates(socket);
+  await runUpgrade(upgrade, ['--check', '--old-port', String(socket.port)]).finally(() =>
+    discard(upgrade.home, newFiles(upgrade).directory),
+  );
 }
 
 /** The old Postgres must have stopped. The new one is tried with the real settings, and must have every table with the same size. Errors: PostgresFailed. */
@@ -32,17 +48,43 @@ export async function upgradeData(upgrade: Upgrade): Promise<void> {
   const { home, from, to, settings } = upgrade;
   if (existsSync(home.at(`${from.version}/standby.signal`))) throw new RdsError('NotPossible', 'this instance is not the primary any more');
   await discard(home, to.version);
-  const before = await withPrivatePostgres(oldFiles(upgrade), settings, tablesOf);
-  await runUpgrade(upgrade, []);
-  await withPrivatePostgres(newFiles(upgrade), { ...settings, archive_mode: 'off' }, async (socket) => {
+  const before = await withPrivatePostgres(oldFiles(upgrade), settings, async (socket) => {
+    await prepareSlots(socket, from.version, true);
+    return { tables: await tablesOf(socket), subscriptions: await readSubscriptionStates(socket), text: await readTextRules(socket) };
+  });
+  await runUpgrade(upgrade, [
+    '--old-options',
+    '-c max_logical_replication_workers=0',
+    '--new-options',
+    '-c max_logical_replication_workers=0',
+  ]);
+  const rebuilt = await withPrivatePostgres(newFiles(upgrade), { ...settings, archive_mode: 'off' }, async (socket) => {
     const after = new Set(await tablesOf(socket));
-    const other = before.find((table) => !after.has(table));
+    const other = before.tables.find((table) => !after.has(table));
     if (other !== undefined)
       throw new RdsError('PostgresFailed', `the new version lacks this table, or has it with another size: ${other}`);
+    if (from.version < KEEPS_REPLICATION_FROM) await writeSubscriptionStates(socket, before.subscriptions);
+    const indexes = await adoptTextRules(socket, before.text);
     // pg_upgrade leaves out statistics, without which the first queries would be slow.
-    await inEachDatabase(socket, (sql) => sql`analyze`);
+    await inEachDatabase(socket, (sql) => liftLimits(sql).then(() => sql`analyze`));
+    return indexes;
   });
+  await writeNotes(home, to.version, [...notesOnRebuild(rebuilt), ...notesOnLeftOut(await readSystemSettings(home, from.version))]);
   await putInPlace(newFiles(upgrade), to.version);
+}
+
+async function assertKnownParameters({ home, from, to, name, parameters }: Upgrade): Promise<void> {
+  const system = (await readSystemSettings(home, from.version)).filter(isCarried).map((each) => [each.name, each.value]);
+  const [ofRecord, ofSystem] = [
+    await rejectedParameters(to.bin, parameters, home.runAs),
+    await rejectedParameters(to.bin, Object.fromEntries(system), home.runAs),
+  ];
+  const resets = [...ofRecord.map((each) => `feitian rds set ${name} ${each}-`), ...ofSystem.map((each) => `alter system reset ${each}`)];
+  if (resets.length > 0)
+    throw new RdsError(
+      'InvalidParameter',
+      `Postgres ${to.version} does not accept the setting of ${[...ofRecord, ...ofSystem].join(', ')}. Reset it first: ${resets.join('; ')}`,
+    );
 }
 
 async function runUpgrade(upgrade: Upgrade, options: readonly string[]): Promise<void> {
@@ -50,28 +92,25 @@ async function runUpgrade(upgrade: Upgrade, options: readonly string[]): Promise
   const made = newFiles(upgrade);
   await initialize(made, to.version);
   await writePrivateSettings(made, { ...settings, archive_mode: 'off' });
+  await writeSystemSettings(home, made.directory, (await readSystemSettings(home, from.version)).filter(isCarried));
   const places = ['-b', from.bin, '-B', to.bin, '-d', home.at(from.version), '-D', home.at(made.directory), '--socketdir', home.sockets];
   try {
     await runTool(upgrade, [`${to.bin}/pg_upgrade`, ...places, '--username', ADMIN, ...options], signal);
   } catch (cause) {
     if (!hasCode(cause, 'PostgresFailed')) throw cause;
-    const said = String(cause.details.log).split('\n').filter(isNews).join(' ').replaceAll(/\s+/g, ' ');
-    throw new RdsError('PostgresFailed', `pg_upgrade says: ${said}\n${await reportsOf(home.at(made.directory))}`.trimEnd(), { cause });
+    const reports = home.at(`${made.directory}/pg_upgrade_output.d`);
+    const [lists, logs] = [[...(await linesIn(reports, '.txt')).values()].flat(), await linesIn(reports, '.log')];
+    throw new RdsError('PostgresFailed', explainUpgradeFailure({ output: String(cause.details.log).split('\n'), lists, logs }), { cause });
   }
 }
 
-/** Leaves out the checks that have passed, and paths of files that are about to be deleted. */
-const isNews = (line: string): boolean => !/ ok *$|^-*$|^Performing|^Failure, exiting|pg_upgrade_output\.d/.test(line);
-
-/** pg_upgrade lists the objects in its way in files, and the errors of the servers in their logs. */
-async function reportsOf(dataDir: string): Promise<string> {
-  const directory = `${dataDir}/pg_upgrade_output.d`;
-  const names = (await readdir(directory, { recursive: true }).catch(() => [])).filter((name) => /\.(txt|log)$/.test(name));
+/** pg_upgrade lists the objects in its way in files, and its programs have logs. Messages end at a password, such as that of a subscription. */
+async function linesIn(directory: string, ending: string): Promise<Map<string, string[]>> {
+  const names = (await readdir(directory, { recursive: true }).catch(() => [])).filter((name) => name.endsWith(ending)).sort();
+  const reader = new LogReader();
   const linesOf = async (name: string): Promise<string[]> =>
-    (await readFile(`${directory}/${name}`, 'utf8'))
-      .split('\n')
-      .filter((line) => (name.endsWith('.txt') ? line !== '' : /FATAL|ERROR/.test(line)));
-  return (await Promise.all(names.map(linesOf))).flat().slice(0, 20).join('\n');
+    (await readFile(`${directory}/${name}`, 'utf8')).split('\n').flatMap((line) => reader.read(line).text || []);
+  return new Map(await Promise.all(names.map(async (name) => [name, await linesOf(name)] as const)));
 }
 
 async function tablesOf(socket: Socket): Promise<string[]> {

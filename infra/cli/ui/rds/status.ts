@@ -2,6 +2,7 @@
 import { Routes } from '../../../../services/dayu/client.ts';
 import { Keepers, Records } from '../../../../services/rds/client.ts';
 import { applicationOf, type Database, lockPath, REMOVED_KEEP_MS } from '../../../../services/rds/contract.ts';
+import { buildFindings } from '../../../../services/rds/core/build-mismatch.ts';
 import { type Finding, findingsOf } from '../../../../services/rds/core/findings.ts';
 import { primaryOf } from '../../../../services/rds/core/goals.ts';
 import type { DatabaseInstance } from '../../../../services/rds/keeper-contract.ts';
@@ -34,7 +35,7 @@ export async function statusOf(member: Membership, database: Database, dir: stri
     workflowAtWork(member, lockPath(name), dir),
     portProblems(member, database),
   ]);
-  const problems = [...ports, ...findingsOf(database, instances, work !== undefined)];
+  const problems = [...ports, ...buildFindings(database, instances), ...findingsOf(database, instances, work !== undefined)];
   const state = work ? 'busy' : problems.some(({ stopsWrites }) => stopsWrites) ? 'down' : problems.length > 0 ? 'troubled' : 'ready';
   const host = member.cluster.router?.http.replace(/:\d+$/, '') ?? 'ROUTER';
   const [address, readAddress] = [`${host}:${port}`, `${host}:${readPort}`];
@@ -96,10 +97,14 @@ export function statusText({ name, state, address, readAddress, work, problems, 
     return [node, seen?.isSynchronous ? 'synchronous standby' : own.state, version, seen ? formatBytes(seen.lagBytes) : '', ...use];
   });
   const parameters = Object.entries(record.parameters).map(([parameter, value]) => `${parameter}=${value}`);
+  const inventory = primary?.build?.inventory;
   const facts = [
     ['address', `${address}, for reads ${readAddress}${record.pool ? ', through PgBouncer' : ''}`],
     ['size', `${record.cpu} cpu, ${formatBytes(record.memoryMiB * 1_048_576)} of memory, ${formatBytes(record.diskBytes)} of disk`],
+    ['programs', primary?.build?.bin],
     ['parameters', parameters.join(' ')],
+    ['extensions', inventory?.extensions.join(' ')],
+    ['collations', inventory?.collations.map((each) => `${each.name} ${each.recorded}`).join(', ')],
     ['backups', `in ${record.backups ?? 'Pangu'}, kept for ${Math.round(record.keepMs / 8_640_000) / 10} days`],
     ['restorable', restorable(primary)],
     [

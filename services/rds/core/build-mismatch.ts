@@ -1,0 +1,35 @@
+/** Where the build of Postgres on a node does not fit the files of its instance. */
+import { quantity } from '../../base/units.ts';
+import type { Database } from '../contract.ts';
+import type { DatabaseInstance, Inventory } from '../keeper-contract.ts';
+import type { Finding } from './findings.ts';
+
+/** The collations for which the build has another version than the one that sorted the indexes. */
+export const changedCollations = (inventory: Inventory | undefined): string[] => [
+  ...new Set(inventory?.collations.filter(({ recorded, actual }) => recorded !== actual).map(({ name }) => name)),
+];
+
+/** Whether a standby answers queries as its primary does. */
+export const servesReads = (inventory: Inventory | undefined): boolean =>
+  changedCollations(inventory).length === 0 && !inventory?.missingExtensions.length;
+
+export const notesOnRebuild = (indexes: number): string[] =>
+  indexes === 0 ? [] : [`Rebuilt ${quantity(indexes, 'index', 'indexes')}, because this build of Postgres has other collation rules`];
+
+export function buildFindings({ name }: Pick<Database, 'name'>, instances: readonly DatabaseInstance[]): Finding[] {
+  return instances.flatMap(({ node, state, problem, build }): Finding[] => {
+    const [changed, missing] = [changedCollations(build?.inventory).join(', '), build?.inventory.missingExtensions.join(', ')];
+    const effect = state === 'standby' ? ', so it serves no reads' : '';
+    if (missing)
+      return [{ problem: `Postgres on ${node} lacks the extension ${missing}${effect}`, advice: 'install the extension on that node' }];
+    if (!changed || problem !== undefined) return [];
+    const cause = `Postgres on ${node} has another version of the collation ${changed}`;
+    if (state !== 'standby') return [{ problem: `${cause}, so it rebuilds indexes`, advice: 'wait: it opens afterwards' }];
+    return [
+      {
+        problem: `${cause}${effect}, and must rebuild indexes if it takes over`,
+        advice: `install the primary's build there and run: feitian rds upgrade ${name}. Or move the instance: feitian rds set ${name} --leave ${node}`,
+      },
+    ];
+  });
+}

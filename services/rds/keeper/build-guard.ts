@@ -1,0 +1,141 @@
+/**
+ * Keeps clients away from a running instance until its build of Postgres is known to fit its files. Files meet another build through an upgrade, a restore, a
+ * standby that takes over, or an update of the node. All of these pass here. A primary rebuilds what does not fit. A standby can't, so it serves no reads.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { adoptCollations, hasOtherVersions } from '../../archive/client.ts';
+import { reasonOf } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import { ADMIN, type Database } from '../contract.ts';
+import { changedCollations, servesReads } from '../core/build-mismatch.ts';
+import { systemSettingsText } from '../core/system-settings.ts';
+import type { BuildRecord, Inventory } from '../keeper-contract.ts';
+import { passwordOf } from '../passwords.ts';
+import { inDatabaseAt, type Socket, withSql } from './connect.ts';
+import type { Surroundings } from './engine.ts';
+import { inventoryOf } from './inventory.ts';
+import { stateOf } from './postmaster-file.ts';
+import { pauseSubscriptions, resumeSubscriptions } from './subscriptions.ts';
+import { copySystemSettings, readSystemSettings, syncSystemSettings } from './system-settings.ts';
+
+export type Role = 'primary' | 'standby';
+
+/** The files of a standby change when its primary begins to use a collation, or rebuilds indexes. */
+const CHECK_EVERY_MS: Readonly<Record<Role, number>> = { primary: 30_000, standby: 4_000 };
+/** Gives the standbys time to close before rebuilt indexes reach them. */
+const STANDBYS_CLOSE_MS = CHECK_EVERY_MS.standby + 2_000;
+
+export interface GuardOptions {
+  surroundings: Surroundings;
+  socket: Socket;
+  build: Omit<BuildRecord, 'inventory'>;
+  database(): Database;
+  /** Called with each inventory that differs from the last one. */
+  onInventory(inventory: Inventory): Promise<void>;
+  signal: AbortSignal;
+}
+
+export class BuildGuard {
+  /** Why the last check or rebuild failed. */
+  problem: string | undefined;
+  rebuiltIndexes = 0;
+  readonly #options: GuardOptions;
+  #inventory: Inventory | undefined;
+  #checked: { role: Role; atMs: number } | undefined;
+  #pid: number | undefined;
+  #needsAdoption = false;
+  #arePaused: boolean | undefined;
+  #systemSettings: string | undefined;
+  #checking: Promise<unknown> = Promise.resolve();
+
+  constructor(options: GuardOptions) {
+    this.#options = options;
+  }
+
+  get record(): BuildRecord | undefined {
+    return this.#inventory && { ...this.#options.build, inventory: this.#inventory };
+  }
+
+  /** Whether only the administrator may connect. */
+  get isClosed(): boolean {
+    return this.#checked?.role === 'standby' ? !servesReads(this.#inventory) : changedCollations(this.#inventory).length > 0;
+  }
+
+  /** Whether the routers may lead here. After a rebuild has failed they do, so that the administrator can remove its cause. */
+  admits(role: Role): boolean {
+    return this.#checked?.role === role && (!this.isClosed || (role === 'primary' && this.problem !== undefined));
+  }
+
+  /** Call this in each round while Postgres has a role. */
+  async checkIfDue(role: Role): Promise<void> {
+    const { surroundings, database } = this.#options;
+    // Patroni may have started Postgres again, with libraries that were updated meanwhile.
+    const pid = (await stateOf(surroundings.home.at(database().version)))?.pid;
+    if (pid !== this.#pid) [this.#pid, this.#checked] = [pid, undefined];
+    const isDue = role !== this.#checked?.role || performance.now() - this.#checked.atMs > CHECK_EVERY_MS[role];
+    if (!isDue && systemSettingsText(await readSystemSettings(surroundings.home, database().version)) === this.#systemSettings) return;
+    await this.check(role).catch((error) => {
+      surroundings.log.warn({ error: reasonOf(error) }, 'build.not_checked');
+      if (role !== this.#checked?.role) this.problem = `its extensions and collations can't be checked: ${reasonOf(error)}`;
+    });
+  }
+
+  /** Of a standby that is about to take over. */
+  async copySettings(): Promise<void> {
+    const { surroundings, socket, database } = this.#options;
+    await copySystemSettings(surroundings.home, database().version, socket, passwordOf(surroundings.key, database(), ADMIN));
+  }
+
+  /** Checks run one after the other, so that an old result never replaces a new one. */
+  check(role: Role): Promise<Inventory> {
+    const checking = this.#checking.then(() => this.#check(role));
+    this.#checking = checking.catch(() => {});
+    return checking;
+  }
+
+  /** Of a primary, once its clients are shut out if `isClosed`: rebuilds indexes, and pauses or resumes subscriptions. @returns whether it is fit for clients */
+  async prepare({ state, nextPrimary, nodes }: Database): Promise<boolean> {
+    const { surroundings, socket, signal } = this.#options;
+    if (this.#checked?.role !== 'primary') return false;
+    // The next primary may have to rebuild indexes first.
+    await this.#setPaused(state !== 'open' || nextPrimary !== undefined || this.isClosed);
+    if (!this.#needsAdoption) return !this.isClosed;
+    this.#needsAdoption = false;
+    try {
+      const indexes = await adoptCollations(inDatabaseAt(socket), () => pause(nodes.length > 1 ? STANDBYS_CLOSE_MS : 0, signal));
+      this.rebuiltIndexes += indexes;
+      surroundings.log.info({ indexes }, 'collations.adopted');
+      await this.check('primary');
+    } catch (error) {
+      surroundings.log.error({ error: reasonOf(error) }, 'collations.not_adopted');
+      // The next check leads to another attempt.
+      this.#checked = { role: 'primary', atMs: performance.now() };
+      if (this.isClosed) this.problem = `it stays closed, because ${reasonOf(error)}`;
+    }
+    return false;
+  }
+
+  async #check(role: Role): Promise<Inventory> {
+    const { surroundings, socket, database, onInventory } = this.#options;
+    const [{ home }, { version }] = [surroundings, database()];
+    const systemSettings = systemSettingsText(await readSystemSettings(home, version));
+    await syncSystemSettings(home, version, socket, role === 'primary');
+    const inventory = await inventoryOf(socket);
+    const hasChanged = changedCollations(inventory).length > 0;
+    const isNewRole = role !== this.#checked?.role;
+    this.#needsAdoption = role === 'primary' && (hasChanged || (await withSql(socket, hasOtherVersions)));
+    if (isNewRole) this.#arePaused = undefined;
+    if (isNewRole || !hasChanged) this.problem = undefined;
+    const isNew = !isDeepStrictEqual(inventory, this.#inventory);
+    [this.#inventory, this.#systemSettings, this.#checked] = [inventory, systemSettings, { role, atMs: performance.now() }];
+    if (isNew) await onInventory(inventory);
+    return inventory;
+  }
+
+  async #setPaused(arePaused: boolean): Promise<void> {
+    if (arePaused === this.#arePaused) return;
+    this.#arePaused = undefined;
+    await (arePaused ? pauseSubscriptions : resumeSubscriptions)(this.#options.socket);
+    this.#arePaused = arePaused;
+  }
+}

@@ -1,0 +1,63 @@
+/** Which build of Postgres an instance runs. Another one may lack extensions or sort differently, so it changes only with an upgrade, or when it is gone. */
+import { readFile } from 'node:fs/promises';
+import { hasCode } from '../../base/errors.ts';
+import type { BuildRecord, Inventory } from '../keeper-contract.ts';
+import type { PostgresBuild } from '../programs-contract.ts';
+import type { Surroundings } from './engine.ts';
+import { writeOwn } from './home.ts';
+
+const CHOICES_FILE = 'build.json';
+const INVENTORY_FILE = 'inventory.json';
+/** An upgrade that fails returns to one of these. */
+const EARLIER_MAX = 3;
+
+interface Choice {
+  /** The field `build` of the database's record. */
+  build?: number;
+  version?: number;
+  bin?: string;
+}
+
+export class Builds {
+  readonly #surroundings: Surroundings;
+  readonly #build: number;
+
+  constructor(surroundings: Surroundings, build: number) {
+    this.#surroundings = surroundings;
+    this.#build = build;
+  }
+
+  /** What the files needed when the instance last ran. */
+  inventory(): Promise<Inventory | undefined> {
+    return this.#read(INVENTORY_FILE);
+  }
+
+  record(inventory: Inventory): Promise<void> {
+    return writeOwn(this.#surroundings.home, INVENTORY_FILE, JSON.stringify(inventory));
+  }
+
+  /** `source`: for an instance without files, the build that its files will come from. Errors: ProgramMissing. */
+  async choose(version: number, tools: boolean, source?: BuildRecord): Promise<PostgresBuild> {
+    const { home, programs } = this.#surroundings;
+    const build = this.#build;
+    const { earlier = [], ...last } = (await this.#read<Choice & { earlier?: Choice[] }>(CHOICES_FILE)) ?? {};
+    const choices = [last, ...earlier].filter((each) => each.build !== undefined && each.build <= build);
+    const kept = choices.find((each) => each.build === build && (each.version ?? version) === version);
+    const preferred = source?.bin ?? kept?.bin;
+    const { extensions } = source?.inventory ?? (await this.inventory()) ?? {};
+    // A missing extension is reported when Postgres runs. It does not keep the rest of the database down.
+    const found = await programs.postgres({ version, tools, extensions }, preferred).catch((error) => {
+      if (!hasCode(error, 'ProgramMissing') || !extensions?.length) throw error;
+      return programs.postgres({ version, tools }, preferred);
+    });
+    const others = choices.filter((each) => each !== kept || each.bin !== found.bin).slice(0, EARLIER_MAX);
+    if (kept !== last || kept.bin !== found.bin)
+      await writeOwn(home, CHOICES_FILE, JSON.stringify({ build, version, bin: found.bin, earlier: others }));
+    return found;
+  }
+
+  async #read<T>(name: string): Promise<T | undefined> {
+    const text = await readFile(this.#surroundings.home.at(name), 'utf8').catch(() => undefined);
+    return text === undefined ? undefined : JSON.parse(text);
+  }
+}

@@ -1,0 +1,23 @@
+/**
+ * Values that the keepers store in a table of the database `postgres`. They are in the log, so they reach the standbys, pass through an upgrade, and are restored
+ * as they were at any time. The table is made with the first value.
+ */
+import type { Sql } from './connect.ts';
+
+type Key = 'system settings' | 'paused subscriptions';
+
+export async function readKept(sql: Sql, key: Key): Promise<string | undefined> {
+  if ((await sql`select where to_regclass('feitian_keeper.kept') is not null`).length === 0) return undefined;
+  return (await sql`select value from feitian_keeper.kept where key = ${key}`)[0]?.value;
+}
+
+export async function writeKept(sql: Sql, key: Key, value: string): Promise<void> {
+  await sql.unsafe(
+    `create schema if not exists feitian_keeper; create table if not exists feitian_keeper.kept (key text primary key, value text not null)`,
+  );
+  await sql`insert into feitian_keeper.kept values (${key}, ${value}) on conflict (key) do update set value = excluded.value`;
+}
+
+export async function deleteKept(sql: Sql, key: Key): Promise<void> {
+  if ((await readKept(sql, key)) !== undefined) await sql`delete from feitian_keeper.kept where key = ${key}`;
+}

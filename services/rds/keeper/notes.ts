@@ -1,0 +1,11 @@
+/** What people should know about the files that a restore or an upgrade has made. The workflow asks for it, and adds it to its result. */
+import { readFile } from 'node:fs/promises';
+import { type Home, writeOwn } from './home.ts';
+
+const fileOf = (version: number): string => `notes-${version}.json`;
+
+export const writeNotes = (home: Home, version: number, notes: readonly string[]): Promise<void> =>
+  writeOwn(home, fileOf(version), JSON.stringify(notes));
+
+export const readNotes = async (home: Home, version: number): Promise<string[]> =>
+  JSON.parse(await readFile(home.at(fileOf(version)), 'utf8').catch(() => '[]'));

@@ -1,0 +1,64 @@
+/** `alter system` writes a file of one instance, and nothing into the log. The primary stores those settings in the database, and the others take them from there. */
+import { readFile } from 'node:fs/promises';
+import { hasErrno } from '../../base/errno.ts';
+import { isCarried, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
+import { type Socket, type Sql, withSql } from './connect.ts';
+import { type Home, writeOwn } from './home.ts';
+import { readKept, writeKept } from './kept-values.ts';
+
+/** The stored settings when this instance last had them. It tells which side has changed. */
+const SYNCED_FILE = 'system-settings.conf';
+const fileIn = (directory: string | number): string => `${directory}/postgresql.auto.conf`;
+const readText = (home: Home, name: string): Promise<string | undefined> =>
+  readFile(home.at(name), 'utf8').catch((error) => {
+    if (!hasErrno(error, 'ENOENT')) throw error;
+    return undefined;
+  });
+
+export const readSystemSettings = async (home: Home, directory: string | number): Promise<SystemSetting[]> =>
+  parseSystemSettings((await readText(home, fileIn(directory))) ?? '');
+
+export const writeSystemSettings = (home: Home, directory: string | number, settings: readonly SystemSetting[]): Promise<void> =>
+  writeOwn(home, fileIn(directory), systemSettingsText(settings));
+
+/** Undefined if the database has never stored any. */
+export async function storedSystemSettings(socket: Socket): Promise<SystemSetting[] | undefined> {
+  const text = await withSql(socket, (sql) => readKept(sql, 'system settings'));
+  return text === undefined ? undefined : parseSystemSettings(text);
+}
+
+/** Takes the stored settings if they are new. Otherwise a primary stores its own. */
+export function syncSystemSettings(home: Home, version: number, socket: Socket, isPrimary: boolean): Promise<void> {
+  return withSql(socket, async (sql) => {
+    const stored = await readKept(sql, 'system settings');
+    const own = systemSettingsText((await readSystemSettings(home, version)).filter(isCarried));
+    if (stored !== undefined && stored !== (await readText(home, SYNCED_FILE))) {
+      await take(home, version, sql, parseSystemSettings(stored));
+      await writeOwn(home, SYNCED_FILE, stored);
+    } else if (isPrimary && own !== (stored ?? '')) {
+      await writeKept(sql, 'system settings', own);
+      await writeOwn(home, SYNCED_FILE, own);
+    }
+  });
+}
+
+/** Of a standby: takes the settings of a primary that stores none, because its keeper runs an earlier release. */
+export function copySystemSettings(home: Home, version: number, socket: Socket, password: string): Promise<void> {
+  return withSql(socket, async (sql) => {
+    if ((await readKept(sql, 'system settings')) !== undefined) return;
+    const [primary] = await sql`select sender_host, sender_port from pg_stat_wal_receiver where status = 'streaming'`;
+    if (!primary) return;
+    const [file] = await withSql(
+      { sockets: primary.sender_host, port: primary.sender_port, password },
+      (remote) => remote`select pg_read_file('postgresql.auto.conf') as text`,
+    );
+    await take(home, version, sql, parseSystemSettings(file!.text).filter(isCarried));
+  });
+}
+
+async function take(home: Home, version: number, sql: Sql, carried: readonly SystemSetting[]): Promise<void> {
+  const present = await readSystemSettings(home, version);
+  if (systemSettingsText(present.filter(isCarried)) === systemSettingsText(carried)) return;
+  await writeSystemSettings(home, version, [...present.filter((each) => !isCarried(each)), ...carried]);
+  await sql`select pg_reload_conf()`;
+}

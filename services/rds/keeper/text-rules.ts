@@ -1,0 +1,31 @@
+/** How text is sorted and classified, before and after pg_upgrade. The new catalog has the collation versions of the new build, which would hide a change. */
+import { adoptCollations, type Collation, collationsInUse, invalidateCollations, rebuildForUnicode } from '../../archive/client.ts';
+import { inDatabaseAt, inEachDatabase, type Socket, withSql } from './connect.ts';
+
+export interface TextRules {
+  /** By database. */
+  collations: Map<string, Collation[]>;
+  /** Of the provider `builtin`, which exists from version 17 on. */
+  unicode: string | undefined;
+}
+
+export async function readTextRules(socket: Socket): Promise<TextRules> {
+  const collations = new Map(await inEachDatabase(socket, async (sql, database) => [database, await collationsInUse(sql)] as const));
+  const unicode = await withSql(socket, async (sql) => {
+    const hasBuiltin = (await sql`select where to_regproc('unicode_version') is not null`).length > 0;
+    return hasBuiltin ? (await sql`select unicode_version()`)[0]!.unicode_version : undefined;
+  });
+  return { collations, unicode };
+}
+
+/** @returns how many indexes were rebuilt */
+export async function adoptTextRules(socket: Socket, before: TextRules): Promise<number> {
+  const now = await readTextRules(socket);
+  const counts = await inEachDatabase(socket, async (sql, database) => {
+    const isKept = ({ name, recorded }: Collation): boolean =>
+      now.collations.get(database)!.some((each) => each.name === name && each.actual === recorded);
+    await invalidateCollations(sql, before.collations.get(database)?.filter((each) => !isKept(each)) ?? []);
+    return before.unicode === undefined || before.unicode === now.unicode ? 0 : await rebuildForUnicode(sql, database);
+  });
+  return counts.reduce((sum, count) => sum + count, await adoptCollations(inDatabaseAt(socket)));
+}

@@ -1,0 +1,46 @@
+/** What a trial restore checks in the restored files. */
+import { collationsInUse, hasChanged, liftLimits } from '../../archive/client.ts';
+import { messageOf } from '../../base/errors.ts';
+import { RdsError } from '../contract.ts';
+import { inEachDatabase, type Socket, type Sql, withSql } from './connect.ts';
+
+/** Errors: BackupFailed, those of Postgres. */
+export async function verifyCopy(socket: Socket): Promise<void> {
+  const [invalid] = await withSql(socket, (sql) => sql`select datname from pg_database where datconnlimit = -2`);
+  if (invalid)
+    throw new RdsError(
+      'BackupFailed',
+      `the database ${invalid.datname} is invalid, because "drop database" had begun and not ended. Drop it, or restore an earlier time to get it back`,
+    );
+  await inEachDatabase(socket, async (sql, database) => {
+    await liftLimits(sql);
+    await readAllTables(sql);
+    await checkTextIndexes(sql, database);
+  });
+}
+
+/** Postgres verifies the checksums of what it reads. */
+async function readAllTables(sql: Sql): Promise<void> {
+  await sql.unsafe('set enable_indexonlyscan = off; set enable_indexscan = off; set enable_bitmapscan = off');
+  const tables =
+    await sql`select oid::regclass::text as name from pg_class where relkind in ('r', 'm', 't') and relispopulated and relpersistence = 'p'`;
+  for (const { name } of tables) await sql.unsafe(`select count(*) from only ${name}`);
+}
+
+/** Finds indexes that another library has sorted although the catalog does not say so, as after a pg_upgrade by hand. */
+async function checkTextIndexes(sql: Sql, database: string): Promise<void> {
+  const oids = (await collationsInUse(sql)).filter((each) => !hasChanged(each)).map(({ oid }) => oid);
+  const indexes = await sql`select indexrelid as oid, indexrelid::regclass::text as name
+    from pg_index join pg_class c on c.oid = indexrelid join pg_am am on am.oid = relam
+    where indcollation::oid[] && ${`{${oids}}`}::text::oid[] and amname = 'btree' and relkind = 'i' and relpersistence = 'p' and indisvalid
+      and exists (select from pg_available_extensions where name = 'amcheck')`;
+  if (indexes.length === 0) return;
+  await sql.unsafe(
+    'drop extension if exists amcheck cascade; create schema feitian_amcheck; create extension amcheck schema feitian_amcheck',
+  );
+  for (const { oid, name } of indexes)
+    await sql`select feitian_amcheck.bt_index_check(${oid}::oid::regclass)`.catch((cause) => {
+      const advice = `Rebuild it in the database ${database}: reindex index ${name}`;
+      throw new RdsError('BackupFailed', `the index ${name} is corrupt: ${messageOf(cause)}. ${advice}`, { cause });
+    });
+}
