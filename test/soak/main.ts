@@ -14,6 +14,7 @@ const SOAKS: Record<
   'pangu-breaks': () => import('./pangu-breaks.ts'),
   'pangu-kills': () => import('./pangu-kills.ts'),
   rds: () => import('./rds.ts'),
+  'rds-moves': () => import('./rds-moves.ts'),
 };
 
 const USAGE = `usage: npm run soak -- <name> [--minutes N] [--seed S]\n  names: ${Object.keys(SOAKS).join(', ')}`;
