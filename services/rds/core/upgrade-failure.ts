@@ -12,6 +12,8 @@ const LINES_MAX = 20;
 /** Checks, with their results at the end of the line, and what is said about every failure. */
 const PROGRESS =
   /( ok|fatal|warning|\*failure\*) *$|^-*$|^(Performing|Checking|Failure, exiting|Consult the last|the probable cause)|pg_upgrade_output\.d/;
+/** Postgres logs a bad setting at the level LOG. */
+const ERROR = /(?:ERROR|FATAL|LOG(?=: +(?:invalid value|unrecognized configuration))): +(.*)/;
 const FILE_FOLLOWS = /[^.]*\bin the file:/g;
 
 export function explainUpgradeFailure({ output, lists, logs }: UpgradeOutput): string {
@@ -19,8 +21,8 @@ export function explainUpgradeFailure({ output, lists, logs }: UpgradeOutput): s
   const named = [...logs].flatMap(([name, lines]) =>
     output.some((line) => line.startsWith('Consult') && line.includes(name)) ? lines : [],
   );
-  const errors = named.flatMap((line) => /(?:ERROR|FATAL): +(.*)/.exec(line)?.[1] ?? []);
-  const error = errors.findLast((text) => !/^the database system is|^terminating/.test(text));
+  const errors = named.flatMap((line) => ERROR.exec(line)?.[1] ?? []);
+  const error = errors.findLast((text) => !/^the database system is|^terminating|contains errors$/.test(text));
   if (error !== undefined) {
     const object = named.flatMap((line) => /from TOC entry \d+; \d+ \d+ (.*) \S+$/.exec(line)?.[1] ?? [])[0];
     return `pg_upgrade failed: ${error}${object ? `, at ${object}` : ''}. ${adviceFor(error, object)}`;

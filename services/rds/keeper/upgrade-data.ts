@@ -29,6 +29,9 @@ export interface Upgrade extends Starter, Pick<Database, 'name' | 'parameters'> 
   signal: AbortSignal;
 }
 
+/** Early releases of version 17 don't start under pg_upgrade with a limit. */
+const DURING_UPGRADE = { max_slot_wal_keep_size: '-1' };
+
 const oldFiles = ({ from, ...rest }: Upgrade): Files => ({ ...rest, bin: from.bin, directory: String(from.version) });
 const newFiles = ({ to, ...rest }: Upgrade): Files => ({ ...rest, bin: to.bin, directory: `${to.version}.new` });
 
@@ -52,6 +55,7 @@ export async function upgradeData(upgrade: Upgrade): Promise<void> {
     await prepareSlots(socket, from.version, true);
     return { tables: await tablesOf(socket), subscriptions: await readSubscriptionStates(socket), text: await readTextRules(socket) };
   });
+  await writePrivateSettings(oldFiles(upgrade), { ...settings, ...DURING_UPGRADE });
   await runUpgrade(upgrade, [
     '--old-options',
     '-c max_logical_replication_workers=0',
@@ -91,7 +95,7 @@ async function runUpgrade(upgrade: Upgrade, options: readonly string[]): Promise
   const { home, from, to, settings, signal } = upgrade;
   const made = newFiles(upgrade);
   await initialize(made, to.version);
-  await writePrivateSettings(made, { ...settings, archive_mode: 'off' });
+  await writePrivateSettings(made, { ...settings, ...DURING_UPGRADE, archive_mode: 'off' });
   await writeSystemSettings(home, made.directory, (await readSystemSettings(home, from.version)).filter(isCarried));
   const places = ['-b', from.bin, '-B', to.bin, '-d', home.at(from.version), '-D', home.at(made.directory), '--socketdir', home.sockets];
   try {
