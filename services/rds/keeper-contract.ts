@@ -56,6 +56,8 @@ export const instanceSchema = z.object({
   disk: z.object({ usedBytes: z.number(), freeBytes: z.number(), level: z.enum(DISK_LEVELS) }).optional(),
   /** Replication slots whose log was removed, so that their clients can't continue. */
   lostSlots: z.array(z.string()).optional(),
+  /** Subscriptions that ran before the indexes were rebuilt for another collation version. */
+  doubtfulSubscriptions: names.optional(),
   /** Of the primary. */
   backups: archiveStatusSchema.extend({ check: checkSchema.optional() }).optional(),
   /** The last segment of the log that the primary no longer has to archive. */

@@ -17,7 +17,14 @@ export const notesOnRebuild = (indexes: number): string[] =>
   indexes === 0 ? [] : [`Rebuilt ${quantity(indexes, 'index', 'indexes')}, because this build of Postgres has other collation rules`];
 
 export function buildFindings({ name }: Pick<Database, 'name'>, instances: readonly DatabaseInstance[]): Finding[] {
-  return instances.flatMap(({ node, state, problem, build }): Finding[] => {
+  return instances.flatMap(({ node, state, problem, build, doubtfulSubscriptions }): Finding[] => {
+    if (doubtfulSubscriptions)
+      return [
+        {
+          problem: `the subscription ${doubtfulSubscriptions.join(', ')} ran on ${node} before the indexes were rebuilt, and may have missed updates and deletes`,
+          advice: `compare its tables with those of the publisher. This warning ends with: feitian rds restart ${name}`,
+        },
+      ];
     const [changed, missing] = [changedCollations(build?.inventory).join(', '), build?.inventory.missingExtensions.join(', ')];
     const effect = state === 'standby' ? ', so it serves no reads' : '';
     if (missing)

@@ -39,6 +39,8 @@ export class BuildGuard {
   /** Why the last check or rebuild failed. */
   problem: string | undefined;
   rebuiltIndexes = 0;
+  /** Postgres starts subscriptions at once after a failover, before the keeper can pause them. */
+  doubtfulSubscriptions: string[] | undefined;
   readonly #options: GuardOptions;
   #inventory: Inventory | undefined;
   #checked: { role: Role; atMs: number } | undefined;
@@ -135,7 +137,13 @@ export class BuildGuard {
   async #setPaused(arePaused: boolean): Promise<void> {
     if (arePaused === this.#arePaused) return;
     this.#arePaused = undefined;
-    await (arePaused ? pauseSubscriptions : resumeSubscriptions)(this.#options.socket);
+    const { socket, surroundings } = this.#options;
+    if (!arePaused) await resumeSubscriptions(socket);
+    const stopped = arePaused ? await pauseSubscriptions(socket) : [];
+    if (this.isClosed && stopped.length > 0) {
+      this.doubtfulSubscriptions = stopped;
+      surroundings.log.error({ subscriptions: stopped }, 'subscriptions.ran_before_rebuild');
+    }
     this.#arePaused = arePaused;
   }
 }

@@ -130,6 +130,7 @@ export class RunningInstance {
       isRouted,
       standbys: this.#standbys,
       lostSlots,
+      doubtfulSubscriptions: guard.doubtfulSubscriptions,
       backups: backups.status,
       archived: backups.archived,
     };

@@ -25,16 +25,17 @@ const pausedIn = async (sql: Sql): Promise<string[]> => JSON.parse((await readKe
 const alter = (socket: Socket, { database, name }: Subscription, action: 'enable' | 'disable'): Promise<unknown> =>
   withSql(socket, (sql) => sql.unsafe(`alter subscription ${quoteName(name)} ${action}`), database);
 
-/** Disables those that are enabled, and waits until their workers have ended. The database remembers them for `resumeSubscriptions`. */
-export function pauseSubscriptions(socket: Socket): Promise<void> {
+/** Disables those that are enabled, and waits until their workers have ended. The database remembers them for `resumeSubscriptions`. @returns their names */
+export function pauseSubscriptions(socket: Socket): Promise<string[]> {
   return withSql(socket, async (sql) => {
     const enabled = (await subscriptionsOf(sql)).filter(({ isEnabled }) => isEnabled);
-    if (enabled.length === 0) return;
+    if (enabled.length === 0) return [];
     await writeKept(sql, 'paused subscriptions', JSON.stringify([...new Set([...(await pausedIn(sql)), ...enabled.map(keyOf)])]));
     for (const each of enabled) await alter(socket, each, 'disable');
     // A worker that is still connecting to its publisher would not notice.
     while ((await sql`select pg_terminate_backend(pid) from pg_stat_subscription where pid is not null`).length > 0)
       await delay(WORKERS_END_POLL_MS);
+    return enabled.map(({ name }) => name);
   });
 }
 
