@@ -84,6 +84,8 @@ export interface PanguFile {
   pwrite(position: number, bytes: Uint8Array): Promise<void>;
   /** Sets the length of a `random` file. */
   truncate(length: number): Promise<void>;
+  /** Frees the chunks of a `random` file that lie wholly within the range. They read as zeros; all other bytes and the length stay. */
+  discard(position: number, length: number): Promise<void>;
   /** Returns when all live replicas have everything, perhaps only in memory. */
   flush(): Promise<void>;
   /** Returns when everything is on the disks of all live replicas. */

@@ -7,7 +7,7 @@ import { chunkBytesSchema, crcSchema, idSchema, nodeSchema, offsetSchema, origin
 import { storageMarkSchema } from './core/storage-mark.ts';
 import { headerMethods } from './header-contract.ts';
 import { logChunkMethods } from './log-contract.ts';
-import { randomChunkMethods } from './random-chunk-contract.ts';
+import { randomChunkMethods, stampSchema } from './random-chunk-contract.ts';
 
 /**
  * The service of a chunk server. Pangu's client calls it to write and read, other chunk servers to forward writes along a chain, masters to
@@ -193,14 +193,14 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
       response: z.object({ place: z.object({ path: z.string(), dataOffset: z.int() }).optional() }),
       access: WITH_TICKET,
     }),
-    /** Reads the first `length` bytes from disk and verifies their checksums. */
+    /** Reads the first `length` bytes from disk and verifies their checksums. A chunk of a random file must also have `stampMin`. */
     verify: idempotentMethod({
-      request: z.object({ node: nodeSchema, chunk: idSchema, length: offsetSchema }),
+      request: z.object({ node: nodeSchema, chunk: idSchema, length: offsetSchema, stampMin: stampSchema }),
       access: PEER,
     }),
     /**
      * Checks many replicas without reading their data: each must have a file with a valid header and at least `length` bytes. Chunks of random
-     * files have no recorded length; they must match their own header. The reply lists only replicas with a problem, with the code that `verify`
+     * files have no recorded length; they must match their own header, and have the given `version` and `stampMin`. The reply lists only replicas with a problem, with the code that `verify`
      * would fail with.
      */
     inspect: idempotentMethod({
@@ -208,7 +208,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
         node: nodeSchema,
         chunks: z.array(z.object({ chunk: idSchema, length: offsetSchema })).max(INSPECT_MAX),
         randomChunks: z
-          .array(z.object({ chunk: idSchema, capacityBytes: chunkBytesSchema }))
+          .array(z.object({ chunk: idSchema, capacityBytes: chunkBytesSchema, version: z.int().optional(), stampMin: stampSchema }))
           .max(INSPECT_MAX)
           .optional(),
       }),

@@ -129,6 +129,11 @@ export interface WriteOptions {
    * @default 1
    */
   minReplicas?: number;
+  /**
+   * For a `random` file: writes fail with EIO instead of continuing on one chunk server while two or more others are away and do not count as dead.
+   * @default false
+   */
+  quorum?: boolean;
   /** `false`: a power failure may lose the bytes. For temporary data that can be created again. @default true */
   sync?: boolean;
   /** Create missing parent directories. @default false */
@@ -180,6 +185,11 @@ export interface PanguFile {
   pwrite(position: number, bytes: Uint8Array): Promise<void>;
   /** Sets the length of a `random` file; added bytes are zeros. Errors: EBADF for other kinds. */
   truncate(length: number): Promise<void>;
+  /**
+   * Frees the chunks of a `random` file that lie wholly within the range. They read as zeros; all other bytes and the length stay.
+   * Errors: EBADF for other kinds.
+   */
+  discard(position: number, length: number): Promise<void>;
   /**
    * Resolves when all live replicas have everything written so far, possibly only in memory. Readers that open the file or look up its end from
    * now on see it. If it exceeds a quota, `sync` or `close` fails, and the file ends at the last successful sync.

@@ -7,7 +7,10 @@ import { chunkBytesSchema, crcSchema, idSchema, nodeSchema, offsetSchema, ticket
  * Chunk server methods for chunks of `random` files, which can be written at any offset and are never sealed. Part of `chunkServerService`.
  *
  * Every request has the version of the chunk that its caller knows. A server with another version refuses with `StaleVersion`: the server or the
- * caller missed that a replica was dropped. So a late write, or a replica that returns, can neither change data nor return old data.
+ * caller missed that a replica was dropped. So a late write, or a replica that returns, can neither change data nor return old data. A server whose
+ * replica has a lower stamp than the request's `stampMin` refuses in the same way (core/random-replicas.ts).
+ *
+ * All stamps are optional, because released clients and servers have none.
  */
 export const RANDOM_VERSION_MAX = 0xffff_ffff;
 /** Maximum size of one write, which is one record of the journal. */
@@ -17,13 +20,16 @@ export const RANDOM_CLONES_MAX = 512;
 
 const versionSchema = z.int().min(0).max(RANDOM_VERSION_MAX);
 
-const named = { node: nodeSchema, chunk: idSchema, version: versionSchema };
+export const stampSchema = z.int().min(0).optional();
+
+const named = { node: nodeSchema, chunk: idSchema, version: versionSchema, stampMin: stampSchema };
 /** A chunk server does not know which file a chunk belongs to: see `chunkServerService`. */
 const WITH_TICKET = 'identified';
 const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
 
 /** The state of a replica: replicas with the same digest have the same bytes. `end`: end of the last written byte. */
-const replicaState = z.object({ end: offsetSchema, digest: crcSchema });
+const replicaState = z.object({ stamp: stampSchema, end: offsetSchema, digest: crcSchema });
+const changedSchema = z.object({ boot: z.string(), stampBefore: stampSchema });
 
 export const randomChunkMethods = {
   /** Creates a chunk of zeros on disk. An existing chunk with this version is not changed. */
@@ -38,7 +44,7 @@ export const randomChunkMethods = {
   randomClone: idempotentMethod({
     request: z.object({
       node: nodeSchema,
-      chunks: z.array(z.object({ from: idSchema, version: versionSchema, chunk: idSchema })).max(RANDOM_CLONES_MAX),
+      chunks: z.array(z.object({ from: idSchema, version: versionSchema, stampMin: stampSchema, chunk: idSchema })).max(RANDOM_CLONES_MAX),
     }),
     response: z.object({ failed: z.array(z.object({ chunk: idSchema, reason: z.string() })) }),
     access: PEER,
@@ -50,14 +56,14 @@ export const randomChunkMethods = {
    * Errors: Copying (nothing was written yet; send it again).
    */
   randomWrite: method({
-    request: z.object({ ...named, offset: offsetSchema, crc: crcSchema, durable: z.boolean(), ticket: ticketSchema }),
-    response: z.object({ boot: z.string() }),
+    request: z.object({ ...named, offset: offsetSchema, crc: crcSchema, stamp: stampSchema, durable: z.boolean(), ticket: ticketSchema }),
+    response: changedSchema,
     access: WITH_TICKET,
   }),
   /** Sets the chunk to zeros from `length` on; syncs it if `durable`. */
   randomCut: method({
-    request: z.object({ ...named, length: offsetSchema, durable: z.boolean(), ticket: ticketSchema }),
-    response: z.object({ boot: z.string() }),
+    request: z.object({ ...named, length: offsetSchema, stamp: stampSchema, durable: z.boolean(), ticket: ticketSchema }),
+    response: changedSchema,
     access: WITH_TICKET,
   }),
   /** Syncs all acknowledged writes to disk. */
@@ -83,11 +89,16 @@ export const randomChunkMethods = {
   }),
   /**
    * Makes this replica equal to the one on `from`, which has version `version`, by fetching the blocks that differ. A missing replica is created
-   * with version 0, which nobody reads or writes.
+   * with version 0, which nobody reads or writes. With `ownVersion`, this replica must exist and keep that version, so that it takes no writes meanwhile.
    * The reply describes this replica. If the source was written meanwhile, they still differ. Errors: SourceFailed, NoSpace, DiskFailed.
    */
   randomPull: idempotentMethod({
-    request: z.object({ ...named, capacityBytes: chunkBytesSchema, from: z.object({ node: nodeSchema, address: z.string() }) }),
+    request: z.object({
+      ...named,
+      ownVersion: versionSchema.optional(),
+      capacityBytes: chunkBytesSchema,
+      from: z.object({ node: nodeSchema, address: z.string() }),
+    }),
     response: replicaState.extend({ copiedBytes: z.int() }),
     access: PEER,
   }),

@@ -12,18 +12,19 @@ import {
   statSchema,
 } from './contract-fields.ts';
 import { pathResource } from './core/resources.ts';
+import { stampSchema } from './random-chunk-contract.ts';
 import { leaseFields } from './write-contract.ts';
 
 /**
  * Master methods for `random` files, which can be written at any offset. Part of `masterService`.
  *
  * Chunk n contains the bytes from n × chunkBytes on, and is created by the first write to it; missing chunks read as zeros. Each chunk has a
- * version, and rows name only replicas that have it.
+ * version and a stamp, and only replicas that have both are read (core/random-replicas.ts).
  * Clients may cache the location of replicas for `RANDOM_PLACE_MS`. A write that a replica has missed is not acknowledged before this time is
  * over, because somebody might still read from that replica.
  */
 export const RANDOM_PLACE_MS = 2_000;
-/** Servers that were away together come back one after the other. After the first, the others get this long before their replicas are dropped. */
+/** Servers that were away together come back one after the other. After the first, the others get this long before work continues without them. */
 export const RANDOM_RETURN_MS = 5_000;
 export const RANDOM_INDEXES_MAX = 1_024;
 
@@ -43,6 +44,7 @@ const placeSchema = z.object({
   chunk: idSchema,
   index: indexSchema,
   version: versionSchema,
+  stamp: stampSchema,
   replicas: z.array(replicaSchema),
   wanted: z.int(),
   ticket: z.string().optional(),
@@ -59,6 +61,8 @@ const openedSchema = z.object({
 export type RandomOpened = z.infer<typeof openedSchema>;
 
 const heldSchema = { file: idSchema, epoch: bytesSchema };
+/** See `WriteOptions.quorum`. */
+const quorumSchema = z.boolean().optional();
 const cloneTarget = { to: pathSchema, parents: z.boolean() };
 
 export const randomMethods = {
@@ -92,7 +96,13 @@ export const randomMethods = {
    * Errors: ENOSPC, EIO, ESTALE, EDQUOT.
    */
   randomAllocate: idempotentMethod({
-    request: z.object({ ...heldSchema, index: indexSchema, preferNode: nodeSchema.optional(), end: bytesSchema.optional() }),
+    request: z.object({
+      ...heldSchema,
+      index: indexSchema,
+      preferNode: nodeSchema.optional(),
+      end: bytesSchema.optional(),
+      quorum: quorumSchema,
+    }),
     response: placeSchema.extend({ lengthMax: bytesSchema.optional() }),
     access: OF_FILE,
   }),
@@ -112,10 +122,16 @@ export const randomMethods = {
   /**
    * Records the size of a file that has grown; with `close` it also releases the lease. With `grow` the writer asks before it grows the file:
    * EDQUOT if a quota forbids it.
-   * `lengthMax` as in `randomAllocate`: a quota may have been set since.
+   * `stamps`: of the last acknowledged and synced write to each chunk. `lengthMax` as in `randomAllocate`: a quota may have been set since.
    */
   randomCommit: idempotentMethod({
-    request: z.object({ ...heldSchema, size: bytesSchema, close: z.boolean(), grow: z.boolean().optional() }),
+    request: z.object({
+      ...heldSchema,
+      size: bytesSchema,
+      close: z.boolean(),
+      grow: z.boolean().optional(),
+      stamps: z.array(z.object({ chunk: idSchema, stamp: stampSchema.unwrap() })).optional(),
+    }),
     response: statSchema.extend({ lengthMax: bytesSchema.optional() }),
     access: OF_FILE,
   }),
@@ -130,6 +146,11 @@ export const randomMethods = {
   }),
   randomCutDone: idempotentMethod({
     request: z.object({ ...heldSchema, length: bytesSchema }),
+    access: OF_FILE,
+  }),
+  /** Deletes chunks of the file, so that their ranges read as zeros. They are named by id, so a delayed call cannot hit their successors. */
+  randomDiscard: idempotentMethod({
+    request: z.object({ ...heldSchema, chunks: z.array(idSchema).max(RANDOM_INDEXES_MAX) }),
     access: OF_FILE,
   }),
   /**
@@ -150,11 +171,18 @@ export const randomMethods = {
   }),
   /**
    * Makes `survivors` the only valid replicas of a chunk and gives them the next version. When this returns, the others are never read again. If
-   * somebody else has done this since `version`, it returns the current state.
+   * somebody else has done this since `version`, it returns the current state. `stamp`: of the last write that was acknowledged.
    * Errors: ESTALE, EIO (fewer than the file's `minReplicas`, or none of them answers).
    */
   bumpVersion: idempotentMethod({
-    request: z.object({ ...heldSchema, chunk: idSchema, version: versionSchema, survivors: z.array(nodeSchema).min(1).max(REPLICAS_MAX) }),
+    request: z.object({
+      ...heldSchema,
+      chunk: idSchema,
+      version: versionSchema,
+      stamp: stampSchema,
+      survivors: z.array(nodeSchema).min(1).max(REPLICAS_MAX),
+      quorum: quorumSchema,
+    }),
     response: placeSchema,
     access: OF_FILE,
   }),
@@ -170,7 +198,7 @@ export const randomMethods = {
    * No `target` in the reply: there is nothing to do.
    */
   randomMend: idempotentMethod({
-    request: z.object({ ...heldSchema, chunk: idSchema, version: versionSchema, target: nodeSchema.optional() }),
+    request: z.object({ ...heldSchema, chunk: idSchema, version: versionSchema, stamp: stampSchema, target: nodeSchema.optional() }),
     response: z.object({ target: nodeSchema.optional(), place: placeSchema.optional() }),
     access: OF_FILE,
   }),

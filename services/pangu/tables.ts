@@ -110,8 +110,10 @@ export const chunks = pangu.table(
     /** Bytes that readers may see: all of a sealed chunk, the synced ones of an open chunk. */
     length: bytes('length').notNull().default(0),
     state: text('state', { enum: CHUNK_STATES }).notNull().default('open'),
-    /** The version of a chunk of a `random` file. It increases whenever a replica missed a write. Replicas with another version are never read. */
+    /** The version of a chunk of a `random` file. It increases whenever its replicas change. Replicas with another version are never read. */
     version: bytes('version').notNull().default(0),
+    /** A replica of a `random` file with a lower stamp lacks acknowledged writes (core/random-replicas.ts). */
+    stamp: bytes('stamp').notNull().default(0),
     /** The node that orders the records, for a chunk of a `log` file. */
     primary: text('primary_node'),
   },

@@ -26,7 +26,7 @@ export interface SourceContext {
 
 type Call<T> = (
   server: ServiceClient<ChunkServerContract>,
-  named: { node: string; chunk: string; ticket: string | undefined; version: number },
+  named: { node: string; chunk: string; ticket: string | undefined; version: number; stampMin: number },
   options: CallOptions,
 ) => Promise<T>;
 
@@ -43,6 +43,7 @@ export class ChunkSource {
   #kind: FileKind;
   #replicas: Replica[] = [];
   #ticket: string | undefined;
+  #stamp = 0;
   /** According to the masters; undefined if the file was removed. */
   length: number | undefined;
   version = 0;
@@ -90,7 +91,7 @@ export class ChunkSource {
           away.add(node);
           continue;
         }
-        const named = { node, chunk: this.#chunk, ticket: this.#ticket, version: this.version };
+        const named = { node, chunk: this.#chunk, ticket: this.#ticket, version: this.version, stampMin: this.#stamp };
         try {
           const answer = await call(this.#context.chunkServerAt(address), named, { ...OPTIONS, signal });
           absent.delete(node);
@@ -129,15 +130,28 @@ export class ChunkSource {
     this.#ticket = found.ticket;
     this.length = found.length;
     this.version = found.version;
+    this.#stamp = Math.max(this.#stamp, found.stamp ?? 0);
     this.#kind = found.kind ?? this.#kind;
     if (this.#kind === 'random' && found.kind === undefined) await this.#findNewest();
   }
 
-  /** The tables do not have the version of a removed `random` file. Replicas with an older version than others have missed writes. */
+  /** The tables do not have the version and stamp of a removed `random` file. Replicas with lower ones than others may have missed writes. */
   async #findNewest(): Promise<void> {
     const versions = await Promise.all(this.#replicas.map((replica) => this.#versionAt(replica)));
     this.version = Math.max(0, ...versions.filter((version) => version !== undefined));
     this.#replicas = this.#replicas.filter((_, i) => versions[i] === undefined || versions[i] === this.version);
+    this.#stamp = Math.max(this.#stamp, ...(await Promise.all(this.#replicas.map((replica) => this.#stampAt(replica)))));
+  }
+
+  /** Returns 0 if the server does not answer. */
+  async #stampAt({ node, address }: Replica): Promise<number> {
+    if (address === undefined) return 0;
+    const { chunkServerAt, signal } = this.#context;
+    const named = { node, chunk: this.#chunk, version: this.version, ticket: this.#ticket };
+    const answer = await chunkServerAt(address)
+      .randomSums(named, { ...OPTIONS, signal })
+      .catch(() => undefined);
+    return answer?.body.stamp ?? 0;
   }
 
   /** Returns undefined if the server does not answer. */

@@ -172,6 +172,10 @@ export class FileReader implements PanguFile {
     throw new PanguError('EBADF', `${this.path} is open for reading`);
   }
 
+  async discard(): Promise<void> {
+    throw new PanguError('EBADF', `${this.path} is open for reading`);
+  }
+
   async truncate(): Promise<void> {
     throw new PanguError('EBADF', `${this.path} is open for reading`);
   }

@@ -128,6 +128,10 @@ export class FileWriter implements PanguFile, RunOwner {
     throw new PanguError('EBADF', `${this.path} is not a random file`);
   }
 
+  async discard(): Promise<void> {
+    throw new PanguError('EBADF', `${this.path} is not a random file`);
+  }
+
   async truncate(): Promise<void> {
     throw new PanguError('EBADF', `${this.path} is not a random file`);
   }

@@ -15,6 +15,9 @@ import type { ClientContext } from './context.ts';
  * A failed write may still reach its server later. So it is not simply repeated: first a master gives the chunk a new version without the failed
  * replicas (master/random/random-replicas.ts), and all servers refuse late writes with the old version. Then the write is sent to the remaining
  * replicas.
+ *
+ * Each attempt has a higher stamp than all before it. A replica with a stamp has every write that was acknowledged up to that stamp, so requests
+ * can name the stamp that they need (core/random-replicas.ts).
  */
 export interface RandomOwner {
   readonly context: ClientContext;
@@ -22,6 +25,7 @@ export interface RandomOwner {
   readonly file: string;
   readonly durable: boolean;
   readonly minReplicas: number;
+  readonly quorum: boolean | undefined;
   readonly patienceMs: number;
   epoch(): number;
   /** Returns the chunk with the current locations of its replicas; creates it if it does not exist. */
@@ -35,10 +39,18 @@ export interface RandomOwner {
 }
 
 type Replica = RandomPlace['replicas'][number];
+type Reply = { boot: string; stampBefore?: number | undefined };
 type Send = (
   server: ServiceClient<ChunkServerContract>,
-  named: { node: string; chunk: string; version: number; ticket?: string },
-) => Promise<{ boot: string }>;
+  named: { node: string; chunk: string; version: number; stamp: number; stampMin: number; ticket?: string },
+) => Promise<Reply>;
+
+/** The attempt that all replicas have accepted. */
+interface Accepted {
+  place: RandomPlace;
+  stamp: number;
+  replies: Reply[];
+}
 
 /** A replica that takes longer than this, or than the writer's `patienceMs`, is dropped. */
 const WRITE_TIMEOUT_MS = 5_000;
@@ -48,6 +60,9 @@ const PAUSE_MS = 250;
 const TRIES_MAX = 40;
 /** A server that copies a shared chunk says so after a second. Many such copies at once may take this long. */
 const COPYING_TRIES_MAX = 120;
+/** A writer begins this far above the recorded stamp, and so above those of writes that a failed writer had under way. */
+const STAMP_GAP = 2 ** 20;
+const NO_BYTES = new Uint8Array();
 /** Errors of the replica itself: a retry would not help. */
 const GUILTY_CODES = ['NoSpace', 'DiskFailed', 'BadChecksum', 'NoChunk'];
 
@@ -59,7 +74,12 @@ export class RandomChunkWriter {
   /** Failed replicas of the current version, and whether a retry is useless. */
   readonly #accused = new Map<string, { guilty: boolean }>();
   #ticketRefused = false;
-  #isProbing = false;
+  #running = 0;
+  /** The highest stamps that were sent, acknowledged, and acknowledged on disk. */
+  #sentStamp = 0;
+  #stamp = 0;
+  #syncedStamp = 0;
+  #chunk: string | undefined;
   /** Nodes with writes that are not synced, with the boot id of their machine. */
   readonly #unsynced = new Map<string, string>();
 
@@ -73,7 +93,8 @@ export class RandomChunkWriter {
   }
 
   async place(): Promise<RandomPlace> {
-    return (this.#place ??= await this.#owner.allocate(this.#index));
+    if (!this.#place) this.placedAt(await this.#owner.allocate(this.#index));
+    return this.#place!;
   }
 
   /** Sets the location that a master has just returned, unless a newer one is known. */
@@ -85,29 +106,41 @@ export class RandomChunkWriter {
     return this.#unsynced.size > 0;
   }
 
+  /** A replica with a lower stamp lacks a write that was acknowledged to this writer. */
+  get stamp(): number {
+    return this.#stamp;
+  }
+
+  /** What a master may require of the replicas, also after a power failure; undefined if nothing was written. */
+  get synced(): { chunk: string; stamp: number } | undefined {
+    return this.#chunk === undefined ? undefined : { chunk: this.#chunk, stamp: this.#syncedStamp };
+  }
+
   async write(offset: number, bytes: Uint8Array): Promise<void> {
     const { durable } = this.#owner;
     const sum = crc(bytes);
-    const boots = await this.#onAll((server, named) =>
+    await this.#change(durable, (server, named) =>
       server.randomWrite({ ...named, offset, crc: sum, durable }, { attachment: bytes, timeoutMs: this.#timeoutMs }),
     );
-    if (!durable) for (const [node, boot] of boots) if (!this.#unsynced.has(node)) this.#unsynced.set(node, boot);
   }
 
   async cut(length: number): Promise<void> {
-    await this.#onAll((server, named) => server.randomCut({ ...named, length, durable: true }, { timeoutMs: this.#timeoutMs }));
+    await this.#change(true, (server, named) => server.randomCut({ ...named, length, durable: true }, { timeoutMs: this.#timeoutMs }));
   }
 
   /** Syncs all acknowledged writes on all replicas. A machine that was rebooted since has lost them, so its replica is dropped. */
   async sync(): Promise<void> {
-    await this.#onAll(async (server, named) => {
+    const stamp = this.#stamp;
+    await this.#onAll(async (server, { stamp: _, ...named }) => {
       const reply = await server.randomSync(named, { timeoutMs: this.#timeoutMs });
       const before = this.#unsynced.get(named.node);
       if (before !== undefined && before !== reply.boot)
         throw new ChunkError('NoChunk', `${named.node} was rebooted and lost writes that were not synced`);
       return reply;
     });
-    this.#unsynced.clear();
+    this.#syncedStamp = Math.max(this.#syncedStamp, stamp);
+    // Writes that were acknowledged meanwhile need another sync.
+    if (this.#stamp === stamp) this.#unsynced.clear();
   }
 
   /** Sets new replicas. Call it only when no write is in progress. */
@@ -118,57 +151,74 @@ export class RandomChunkWriter {
   }
 
   /**
-   * Checks a node that did not answer for another chunk, and drops its replica if it is the only one that does not answer here. So all
-   * chunks wait for this at the same time, instead of each at its next write.
+   * A node did not answer for another chunk. The next write asks a master for its address again, and so does not wait for a server that is known to
+   * be down. The replica is dropped only then, since it has missed nothing before.
    */
-  async suspect(node: string): Promise<void> {
-    const place = this.#place;
-    if (!place?.replicas.some((each) => each.node === node) || place.replicas.length <= Math.max(1, this.#owner.minReplicas)) return;
-    // Each chunk that drops the node tells all others again.
-    if (this.#mending || this.#isProbing) return;
-    this.#isProbing = true;
-    const sound = await Promise.all(place.replicas.map((each) => this.#isSound(place, each)));
-    this.#isProbing = false;
-    const silent = place.replicas.filter((_, i) => !sound[i]);
-    if (silent.length !== 1 || silent[0]!.node !== node || this.#place !== place || this.#mending) return;
-    this.#accuse(place, node, new Error(`${node} does not answer`));
-    await this.#startMending(place, undefined);
+  suspect(node: string): void {
+    if (this.#running === 0 && !this.#mending && this.#place?.replicas.some((each) => each.node === node)) this.#place = undefined;
   }
 
-  /** @returns the boot id of each node */
-  async #onAll(send: Send): Promise<[string, string][]> {
-    for (let attempt = 1; ; attempt++) {
-      if (this.#mending) await this.#mending;
-      this.#place ??= await this.#owner.allocate(this.#index);
-      const place = this.#place;
-      const results = await Promise.allSettled(place.replicas.map((replica) => this.#sendTo(place, replica, send)));
-      const failures = results.flatMap((result, i) =>
-        result.status === 'rejected' ? [{ node: place.replicas[i]!.node, error: result.reason }] : [],
+  /** Sends a change to all replicas, and notes its stamp as acknowledged. */
+  async #change(durable: boolean, send: Send): Promise<void> {
+    let accepted = await this.#onAll(send);
+    const stampsBefore = accepted.replies.flatMap(({ stampBefore }) => stampBefore ?? []);
+    // A snapshot from before the chunk's first stamp can only be told by its version.
+    if (stampsBefore.includes(0) && this.#place === accepted.place) await this.#startMending(accepted.place, undefined);
+    // A later write has overtaken this one. Its stamp would not show that a replica has this one too.
+    if (stampsBefore.some((before) => before >= accepted.stamp)) {
+      this.#sentStamp = Math.max(this.#sentStamp, ...stampsBefore);
+      const empty = { offset: 0, crc: crc(NO_BYTES), durable };
+      accepted = await this.#onAll((server, named) =>
+        server.randomWrite({ ...named, ...empty }, { attachment: NO_BYTES, timeoutMs: this.#timeoutMs }),
       );
-      if (failures.length === 0) return place.replicas.map(({ node }, i) => [node, (results[i] as PromiseFulfilledResult<string>).value]);
-      if (failures.length === results.length && failures.every(({ error }) => hasCode(error, 'NoSpace')))
-        throw new PanguError('ENOSPC', `${this.#owner.path}: the disks of chunk ${place.chunk} are full`, { cause: failures[0]!.error });
-      if (attempt === TRIES_MAX) throw this.#lost(failures[0]!.error);
-      for (const { node, error } of failures) this.#accuse(place, node, error);
-      if (this.#place === place) await this.#startMending(place, failures[0]!.error);
+    }
+    const { place, stamp, replies } = accepted;
+    if (!durable)
+      for (const [i, { node }] of place.replicas.entries()) if (!this.#unsynced.has(node)) this.#unsynced.set(node, replies[i]!.boot);
+    if (stampsBefore.length === 0) return; // none of the servers keeps stamps
+    this.#chunk = place.chunk;
+    this.#stamp = Math.max(this.#stamp, stamp);
+    if (durable) this.#syncedStamp = Math.max(this.#syncedStamp, stamp);
+  }
+
+  async #onAll(send: Send): Promise<Accepted> {
+    this.#running++;
+    try {
+      for (let attempt = 1; ; attempt++) {
+        if (this.#mending) await this.#mending;
+        const place = await this.place();
+        const stamp = (this.#sentStamp = (this.#sentStamp || (place.stamp ?? 0) + STAMP_GAP) + 1);
+        const results = await Promise.allSettled(place.replicas.map((replica) => this.#sendTo(place, replica, stamp, send)));
+        const failures = results.flatMap((result, i) =>
+          result.status === 'rejected' ? [{ node: place.replicas[i]!.node, error: result.reason }] : [],
+        );
+        if (failures.length === 0)
+          return { place, stamp, replies: results.map((result) => (result as PromiseFulfilledResult<Reply>).value) };
+        if (failures.length === results.length && failures.every(({ error }) => hasCode(error, 'NoSpace')))
+          throw new PanguError('ENOSPC', `${this.#owner.path}: the disks of chunk ${place.chunk} are full`, { cause: failures[0]!.error });
+        if (attempt === TRIES_MAX) throw this.#lost(failures[0]!.error);
+        for (const { node, error } of failures) this.#accuse(place, node, error);
+        if (this.#place === place) await this.#startMending(place, failures[0]!.error);
+      }
+    } finally {
+      this.#running--;
     }
   }
 
   #startMending(place: RandomPlace, error: unknown): Promise<void> {
-    // Start after `#mending` is set: checking suspects can call this chunk again.
-    this.#mending ??= Promise.resolve()
-      .then(() => this.#mend(place, error))
-      .finally(() => {
-        this.#mending = undefined;
-      });
+    this.#mending ??= this.#mend(place, error).finally(() => {
+      this.#mending = undefined;
+    });
     return this.#mending;
   }
 
-  async #sendTo({ chunk, version, ticket }: RandomPlace, { node, address }: Replica, send: Send): Promise<string> {
+  async #sendTo(place: RandomPlace, { node, address }: Replica, stamp: number, send: Send): Promise<Reply> {
+    const { chunk, version, ticket } = place;
     if (address === undefined) throw new Error(`${node} is not registered`);
     for (let attempt = 1; ; attempt++) {
       try {
-        return (await send(this.#owner.context.chunkServerAt(address), { node, chunk, version, ticket })).boot;
+        const stampMin = Math.max(place.stamp ?? 0, this.#stamp);
+        return await send(this.#owner.context.chunkServerAt(address), { node, chunk, version, stamp, stampMin, ticket });
       } catch (error) {
         // The server has answered and written nothing, so the write can be sent again with the same version.
         if (!hasCode(error, 'Copying') || attempt === COPYING_TRIES_MAX) throw error;
@@ -180,13 +230,13 @@ export class RandomChunkWriter {
     if (this.#place !== place) return;
     if (hasCode(error, 'BadRange', 'InvalidRequest')) throw error;
     if (hasCode(error, 'NoTicket')) this.#ticketRefused = true;
-    // A replica with another version has everything that was acknowledged; a master corrects the version.
+    // A master updates a replica that has another version or is stale.
     else if (!hasCode(error, 'StaleVersion')) this.#accused.set(node, { guilty: hasCode(error, ...GUILTY_CODES) });
     this.#owner.context.log.warn({ chunk: place.chunk, node, version: place.version, error: messageOf(error) }, 'random.write.failed');
   }
 
   async #mend(place: RandomPlace, error: unknown): Promise<void> {
-    const { context, file, minReplicas, patienceMs } = this.#owner;
+    const { context, file, minReplicas, quorum, patienceMs } = this.#owner;
     try {
       if (this.#ticketRefused) {
         this.#ticketRefused = false;
@@ -206,7 +256,9 @@ export class RandomChunkWriter {
         if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(now, survivors))) throw this.#lost(error);
         try {
           const { chunk, version } = now;
-          this.moveTo(await context.masters.bumpVersion({ file, epoch: this.#owner.epoch(), chunk, version, survivors }));
+          this.moveTo(
+            await context.masters.bumpVersion({ file, epoch: this.#owner.epoch(), chunk, version, stamp: this.#stamp, survivors, quorum }),
+          );
           return;
         } catch (failure) {
           // A server that answered a moment ago failed before it got the new version. It has everything that was acknowledged, so wait for it.

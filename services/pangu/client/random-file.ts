@@ -1,9 +1,9 @@
-import { hasCode, messageOf } from '../../base/errors.ts';
+import { hasCode } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { type FileStat, PanguError, type PanguFile, type ReadOptions, type WriteOptions } from '../contract.ts';
 import { cutAtIndexes } from '../core/random-ranges.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../random-chunk-contract.ts';
-import type { RandomOpened, RandomPlace } from '../random-contract.ts';
+import { RANDOM_INDEXES_MAX, type RandomOpened, type RandomPlace } from '../random-contract.ts';
 import { checkBytes, checkNewFile } from './check-options.ts';
 import type { ClientContext } from './context.ts';
 import { RandomChunkWriter, type RandomOwner } from './random-chunk.ts';
@@ -16,8 +16,8 @@ type Options = WriteOptions & ReadOptions;
 const PATIENCE_MS_DEFAULT = 8_000;
 /** Maximum number of parallel requests of one write. */
 const PARALLEL_MAX = 8;
-/** Interval at which a master is told that the file has grown; then readers see the new size. `sync`, `flush` and `close` report it at once. */
-const TELL_SIZE_MS = 500;
+/** Interval at which a master is told of a new size and new stamps; then readers see the size. `sync`, `flush` and `close` report them at once. */
+const TELL_MS = 500;
 const ALLOCATE_TRIES = 6;
 const ALLOCATE_PAUSE_MS = 1_000;
 const END = Number.POSITIVE_INFINITY;
@@ -33,6 +33,7 @@ export class RandomFile implements PanguFile, RandomOwner {
   readonly file: string;
   readonly durable: boolean;
   readonly minReplicas: number;
+  readonly quorum: boolean | undefined;
   readonly patienceMs: number;
   readonly #isNew: boolean;
   readonly #chunkBytes: number;
@@ -49,8 +50,8 @@ export class RandomFile implements PanguFile, RandomOwner {
   #lengthMax: number;
   #makingRoom: Promise<unknown> = Promise.resolve();
   #telling: Promise<unknown> = Promise.resolve();
-  /** Chunks that are dropping a server which did not answer. */
-  readonly #suspecting = new Set<Promise<void>>();
+  /** Chunks with a stamp that no master knows yet. */
+  readonly #untold = new Set<RandomChunkWriter>();
   #tellTimer: NodeJS.Timeout | undefined;
   readonly #mending: RandomMending;
   #state: 'open' | 'closing' | 'closed' = 'open';
@@ -66,6 +67,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     this.file = opened.file;
     this.durable = sync;
     this.minReplicas = opened.minReplicas;
+    this.quorum = options.quorum;
     this.patienceMs = patienceMs;
     this.#isNew = isNew;
     this.#chunkBytes = opened.chunkBytes;
@@ -75,7 +77,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     this.#toldSize = opened.size;
     this.#lengthMax = opened.size;
     const stat = { path, type: 'file', kind: 'random', state: 'open', size: opened.size, chunkBytes: opened.chunkBytes } as FileStat;
-    this.#reader = new RandomReader(context, opened.file, stat, { patienceMs });
+    this.#reader = new RandomReader(context, opened.file, stat, { patienceMs }, (index) => this.#chunks.get(index)?.stamp ?? 0);
     this.#mending = new RandomMending({
       context,
       file: opened.file,
@@ -134,7 +136,9 @@ export class RandomFile implements PanguFile, RandomOwner {
       const worker = async (): Promise<void> => {
         while (next < pieces.length) {
           const { index, offset, length, start } = pieces[next++]!;
-          await this.#chunk(index).write(offset, length === bytes.length ? bytes : bytes.subarray(start, start + length));
+          const chunk = this.#chunk(index);
+          await chunk.write(offset, length === bytes.length ? bytes : bytes.subarray(start, start + length));
+          if (this.durable) this.#stamped(chunk);
         }
       };
       await this.#whole(async () => {
@@ -151,11 +155,10 @@ export class RandomFile implements PanguFile, RandomOwner {
     checkRange(length, 0);
     await this.#ranges.hold(0, END, async () => {
       if (this.#failure) throw this.#failure;
-      await Promise.all(this.#suspecting);
       const { masters } = this.context;
       const before = this.#size;
       if (length >= before) {
-        await this.#tellSize(false, length);
+        await this.#tell(false, length);
         return;
       }
       const cutting = await this.#inTurn(async () => {
@@ -173,30 +176,57 @@ export class RandomFile implements PanguFile, RandomOwner {
       const index = Math.floor(length / this.#chunkBytes);
       // A shared chunk needs space to be cut. If the file grew without the cut, the old bytes would be read again.
       await this.#whole(() => this.#chunk(index).cut(length % this.#chunkBytes), []);
+      this.#stamped(this.#chunk(index));
+      await this.#tell(false);
       await this.#orFail(masters.randomCutDone({ file: this.file, epoch: this.#epoch, length }));
     });
+  }
+
+  /** Deletes the chunks that lie wholly within the range. */
+  async discard(position: number, length: number): Promise<void> {
+    this.#checkOpen();
+    checkRange(position, length);
+    const first = Math.ceil(position / this.#chunkBytes);
+    const end = Math.min(Math.floor((position + length) / this.#chunkBytes), Math.ceil(this.#size / this.#chunkBytes));
+    const { context, file } = this;
+    for (let from = first; from < end; from += RANDOM_INDEXES_MAX) {
+      const indexes = Array.from({ length: Math.min(RANDOM_INDEXES_MAX, end - from) }, (_, i) => from + i);
+      await this.#ranges.hold(from * this.#chunkBytes, (from + indexes.length) * this.#chunkBytes, async () => {
+        if (this.#failure) throw this.#failure;
+        const { chunks } = await this.#orFail(context.masters.randomLocate({ file, indexes }));
+        if (chunks.length === 0) return;
+        // After a failure it is unknown whether the chunks exist, so no write may follow.
+        await this.#whole(
+          () => context.masters.randomDiscard({ file, epoch: this.#epoch, chunks: chunks.map(({ chunk }) => chunk) }),
+          ['Unimplemented'],
+        );
+        for (const { index } of chunks) {
+          this.#chunks.delete(index);
+          this.#reader.forget(index);
+        }
+      });
+    }
   }
 
   async flush(): Promise<void> {
     this.#checkOpen();
     await this.#ranges.settled(0, END);
-    await this.#tellSize(false);
+    await this.#tell(false);
   }
 
   async sync(): Promise<void> {
     this.#checkOpen();
     await this.#ranges.settled(0, END);
     await this.#syncChunks();
-    await this.#tellSize(false);
+    await this.#tell(false);
   }
 
   /** Runs `work` after all earlier operations are synced, and before later ones start. It gets the most chunks that the file can have. */
   async whilePaused<T>(work: (chunks: number) => Promise<T>): Promise<T> {
     this.#checkOpen();
     return this.#ranges.hold(0, END, async () => {
-      await Promise.all(this.#suspecting);
       await this.#syncChunks();
-      await this.#tellSize(false);
+      await this.#tell(false);
       return work(Math.ceil(this.#size / this.#chunkBytes));
     });
   }
@@ -230,11 +260,10 @@ export class RandomFile implements PanguFile, RandomOwner {
 
   async #close(): Promise<FileStat> {
     return this.#ranges.hold(0, END, async () => {
-      await Promise.all(this.#suspecting);
-      if (this.#torn) await this.context.masters.release({ file: this.file, epoch: this.#epoch });
+      if (this.#torn) await this.#release();
       if (this.#failure) throw this.#failure;
       await this.#syncChunks();
-      const stat = await this.#tellSize(true).catch(async (error) => {
+      const stat = await this.#tell(true).catch(async (error) => {
         // A new file that nobody has seen yet, and that would exceed a quota at its target path.
         if (this.#isNew && hasCode(error, 'EDQUOT')) await this.context.masters.abandon({ file: this.file }).catch(() => {});
         throw error;
@@ -242,6 +271,14 @@ export class RandomFile implements PanguFile, RandomOwner {
       this.#state = 'closed';
       return { path: this.path, ...stat };
     });
+  }
+
+  /** Leaves the file to a recovery. It gets the last stamps first, so that it cannot take a stale replica for a complete one. */
+  async #release(): Promise<void> {
+    const held = { file: this.file, epoch: this.#epoch };
+    const stamps = [...this.#untold].flatMap(({ synced }) => synced ?? []);
+    if (stamps.length > 0) await this.context.masters.randomCommit({ ...held, size: 0, close: false, stamps }).catch(() => {}); // `release` reports it
+    await this.context.masters.release(held);
   }
 
   // Methods for chunks.
@@ -271,7 +308,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     const { context, file } = this;
     for (let attempt = 1; ; attempt++) {
       try {
-        const request = { file, epoch: this.#epoch, index, preferNode: this.#preferNode, end };
+        const request = { file, epoch: this.#epoch, index, preferNode: this.#preferNode, end, quorum: this.quorum };
         const place = await context.masters.randomAllocate(request);
         if (place.replicas.length < place.wanted) this.#mending.soon();
         return place;
@@ -289,13 +326,7 @@ export class RandomFile implements PanguFile, RandomOwner {
   }
 
   suspect(node: string): void {
-    for (const chunk of this.#chunks.values()) {
-      const done = chunk
-        .suspect(node)
-        .catch((error) => this.context.log.warn({ file: this.file, node, error: messageOf(error) }, 'random.not-left'))
-        .finally(() => this.#suspecting.delete(done));
-      this.#suspecting.add(done);
-    }
+    for (const chunk of this.#chunks.values()) chunk.suspect(node);
   }
 
   failed(error: unknown): void {
@@ -308,7 +339,7 @@ export class RandomFile implements PanguFile, RandomOwner {
    * A failed write may be on some replicas. Readers must not see it appear and disappear, so no more writes are accepted, and the file is closed
    * as after a failed writer, which makes its replicas equal. A write that no replica has accepted does no harm.
    */
-  async #whole(write: () => Promise<void>, harmless: readonly string[] = ['ENOSPC', 'EDQUOT']): Promise<void> {
+  async #whole(write: () => Promise<unknown>, harmless: readonly string[] = ['ENOSPC', 'EDQUOT']): Promise<void> {
     try {
       await write();
     } catch (error) {
@@ -330,25 +361,40 @@ export class RandomFile implements PanguFile, RandomOwner {
 
   async #syncChunks(): Promise<void> {
     if (this.#failure) throw this.#failure;
-    await Promise.all([...this.#chunks.values()].filter(({ isUnsynced }) => isUnsynced).map((chunk) => chunk.sync()));
+    const unsynced = [...this.#chunks.values()].filter(({ isUnsynced }) => isUnsynced);
+    await Promise.all(unsynced.map((chunk) => chunk.sync()));
+    for (const chunk of unsynced) this.#stamped(chunk);
+  }
+
+  #stamped(chunk: RandomChunkWriter): void {
+    this.#untold.add(chunk);
+    this.#tellSoon();
   }
 
   #grownTo(end: number): void {
     if (end <= this.#size) return;
     this.#size = end;
+    this.#tellSoon();
+  }
+
+  #tellSoon(): void {
+    if (this.#state !== 'open' || this.#failure) return;
     this.#tellTimer ??= setTimeout(() => {
       this.#tellTimer = undefined;
-      if (this.#state === 'open') this.#tellSize(false).catch(() => {}); // reported by the next sync or close
-    }, TELL_SIZE_MS).unref();
+      if (this.#state === 'open') this.#tell(false).catch(() => this.#tellSoon());
+    }, TELL_MS).unref();
   }
 
   /** `grownTo`: the new size that the file should get if a quota permits it. */
-  #tellSize(close: boolean, grownTo?: number): Promise<Omit<FileStat, 'path'>> {
+  #tell(close: boolean, grownTo?: number): Promise<Omit<FileStat, 'path'>> {
     return this.#inTurn(async () => {
       const size = grownTo ?? this.#size;
-      if (!close && size === this.#toldSize) return undefined as never; // only `close` uses the result
-      const request = { file: this.file, epoch: this.#epoch, size, close, ...(grownTo === undefined ? {} : { grow: true }) };
+      if (!close && size === this.#toldSize && this.#untold.size === 0) return undefined as never; // only `close` uses the result
+      const told = new Map([...this.#untold].map((chunk) => [chunk, chunk.synced]));
+      const stamps = [...told.values()].filter((synced) => synced !== undefined);
+      const request = { file: this.file, epoch: this.#epoch, size, close, stamps, ...(grownTo === undefined ? {} : { grow: true }) };
       const { lengthMax, ...stat } = await this.context.masters.randomCommit(request);
+      for (const [chunk, synced] of told) if (chunk.synced?.stamp === synced?.stamp) this.#untold.delete(chunk);
       this.#toldSize = size;
       if (grownTo !== undefined) this.#size = grownTo;
       if (lengthMax !== undefined) this.#lengthMax = lengthMax;

@@ -69,16 +69,20 @@ export class RandomMending {
   /** Writes to the chunk are blocked only while the last changes are copied. */
   async #mend(index: number): Promise<void> {
     const { context, file, epoch } = this.#owner;
-    const chunk = this.#owner.chunk(index);
     // Lock the range so that the file is not truncated meanwhile: a request with the old epoch would fail as if the lease were lost.
-    const { chunk: id, version } = await this.#owner.hold(index, () => chunk.place());
+    const { chunk, place } = await this.#owner.hold(index, async () => {
+      const chunk = this.#owner.chunk(index);
+      return { chunk, place: await chunk.place() };
+    });
+    const { chunk: id, version } = place;
     const ask = (version: number, target?: string) =>
-      context.masters.randomMend({ file, chunk: id, epoch: epoch(), version, target }, { timeoutMs: MEND_TIMEOUT_MS });
+      context.masters.randomMend({ file, chunk: id, epoch: epoch(), version, stamp: chunk.stamp, target }, { timeoutMs: MEND_TIMEOUT_MS });
     const { target } = await ask(version);
     if (target === undefined) return;
     await this.#owner.hold(index, async () => {
-      const { place } = await ask((await chunk.place()).version, target);
-      if (place) chunk.moveTo(place);
+      if (this.#owner.chunk(index) !== chunk) return; // it was truncated or discarded
+      const counted = await ask((await chunk.place()).version, target);
+      if (counted.place) chunk.moveTo(counted.place);
     });
   }
 }

@@ -24,6 +24,8 @@ const BAD_REPLICA_CODES = ['BadChecksum', 'DiskFailed'];
  * Reads a `random` file. The locations of its chunks are cached for a short time (random-places.ts). Bytes from a replica are accepted only if a
  * location that names this replica is valid when they arrive. So a replica that missed a write is never read (master/random/random-replicas.ts).
  *
+ * A replica refuses if it lacks the stamp that the master or this process knows, so one on an older disk is never read either.
+ *
  * While the file is open for writing, all readers of a chunk use the same replica as long as it answers. A write in progress reaches the replicas
  * at different times, so otherwise readers could see it appear and disappear.
  */
@@ -35,6 +37,9 @@ export class RandomReader implements PanguFile {
   readonly #patienceMs: number;
   readonly #chunkBytes: number;
   readonly #places: RandomPlaces;
+  readonly #stampOf: ((index: number) => number) | undefined;
+  /** Locations for which a replica was reported as outdated, so that not every read reports it. */
+  readonly #reported = new WeakSet<RandomPlace>();
   /** The number of requests to a master, and the one that `#size` and `#open` come from. */
   #asked = 0;
   #answered = 0;
@@ -42,7 +47,15 @@ export class RandomReader implements PanguFile {
   #open: boolean;
   #closed = false;
 
-  constructor(context: ClientContext, file: string, stat: FileStat, { patienceMs = PATIENCE_MS_DEFAULT }: ReadOptions = {}) {
+  /** `stampOf`: for the file's writer, the stamp of its last acknowledged write to a chunk. */
+  constructor(
+    context: ClientContext,
+    file: string,
+    stat: FileStat,
+    { patienceMs = PATIENCE_MS_DEFAULT }: ReadOptions = {},
+    stampOf?: (index: number) => number,
+  ) {
+    this.#stampOf = stampOf;
     this.#context = context;
     this.#file = file;
     this.#patienceMs = patienceMs;
@@ -116,6 +129,10 @@ export class RandomReader implements PanguFile {
     throw this.#readOnly();
   }
 
+  async discard(): Promise<void> {
+    throw this.#readOnly();
+  }
+
   async flush(): Promise<void> {
     throw this.#readOnly();
   }
@@ -146,6 +163,7 @@ export class RandomReader implements PanguFile {
       const located = await this.#find(index);
       if (!located) return undefined;
       const { chunk, version, ticket } = located.place;
+      const stampMin = Math.max(located.place.stamp ?? 0, this.#stampOf?.(index) ?? 0);
       let reply: { node: string; bytes: Buffer } | undefined;
       for (const { node, address } of this.#order(located.place)) {
         if (address === undefined) {
@@ -155,7 +173,10 @@ export class RandomReader implements PanguFile {
         try {
           const { body, attachment } = await this.#context
             .chunkServerAt(address)
-            .randomRead({ node, chunk, version, offset, length, ticket }, { timeoutMs: round === 1 ? FIRST_TIMEOUT_MS : READ_TIMEOUT_MS });
+            .randomRead(
+              { node, chunk, version, stampMin, offset, length, ticket },
+              { timeoutMs: round === 1 ? FIRST_TIMEOUT_MS : READ_TIMEOUT_MS },
+            );
           if (attachment.length !== length || crc(attachment) !== body.crc)
             throw new ChunkError('BadChecksum', `bytes of chunk ${chunk} from ${node} do not match their checksums`, {
               details: { offset },
@@ -165,8 +186,12 @@ export class RandomReader implements PanguFile {
         } catch (failure) {
           error = failure;
           hopeful = true;
-          // The cached version or the ticket is outdated: get new ones from the master. If that did not help, the replica itself is outdated.
-          if (hasCode(failure, 'StaleVersion') && round === 2) reportBadReplica(this.#context, chunk, node, failure);
+          if (hasCode(failure, 'StaleVersion') && (round > 1 || Number(failure.details.version) <= version)) {
+            if (!this.#reported.has(located.place)) reportBadReplica(this.#context, chunk, node, failure);
+            this.#reported.add(located.place);
+            continue;
+          }
+          // The cached version or the ticket is outdated: get new ones from the master.
           if (hasCode(failure, 'StaleVersion', 'NoTicket')) break;
           failures.note(node, clock.monotonicMs());
           if (hasCode(failure, ...BAD_REPLICA_CODES)) reportBadReplica(this.#context, chunk, node, failure);
@@ -186,12 +211,12 @@ export class RandomReader implements PanguFile {
     }
   }
 
-  #order({ chunk, replicas }: RandomPlace): RandomPlace['replicas'] {
+  #order({ replicas }: RandomPlace): RandomPlace['replicas'] {
     const { clock, failures, random, node: own } = this.#context;
     const failed = (node: string): boolean => failures.isRecent(node, clock.monotonicMs());
-    if (!this.#open) return orderReplicas(replicas, { own, failed, random });
-    const rank = ({ node }: { node: string }): number => (failed(node) ? 2 ** 32 : 0) + crc(Buffer.from(`${chunk} ${node}`));
-    return [...replicas].sort((a, b) => rank(a) - rank(b));
+    // The writer reads no range while it writes to it, so any replica will do.
+    if (!this.#open || this.#stampOf) return orderReplicas(replicas, { own, failed, random });
+    return [...replicas].sort((a, b) => Number(failed(a.node)) - Number(failed(b.node)));
   }
 
   async #find(index: number): Promise<Located | undefined> {

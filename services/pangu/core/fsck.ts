@@ -8,7 +8,7 @@ import type { ChunkState, FileKind, FileState } from './states.ts';
 export const FSCK_KINDS = [
   'unavailable', // no replica was found on any server that answered, or all that were found are damaged
   'under', // fewer replicas than the file wants and the available servers could have
-  'bad', // a replica's bytes do not match their checksums
+  'bad', // a replica's bytes do not match their checksums, it is stale, or it differs from the others
   'missing', // a replica's file is not on its disk
   'holes', // the chunks of a closed file leave a gap, overlap, or are not sealed
   'size', // the size of a file is not the sum of its chunks

@@ -8,8 +8,8 @@ export const LEDGER_KINDS = [
   'replicaMissed', // a writer continued without it
   'chunkShort', // it has too few replicas, and no server has enough space; ends with replicaMade
   'replicaLost', // its file is no longer on its disk
-  'replicaBad', // its bytes do not match their checksums
-  'replicaKept', // one that a writer had dropped is used again, because the others are damaged
+  'replicaBad', // its bytes do not match their checksums, or it is stale
+  'replicaKept', // one that a writer had dropped is used again, because the others are damaged or too few
   'replicaMade', // a missing one was copied; bytes: its size
   'replicaMoved', // it was moved to another node; bytes: its size
   'replicaOver', // one too many was removed

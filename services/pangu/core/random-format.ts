@@ -20,6 +20,8 @@ import type { Crc } from './blocks.ts';
 export const RANDOM_BLOCK_BYTES = 4096;
 /** Version of a new chunk. 0 is that of a copy that is not valid yet. */
 export const FIRST_VERSION = 1;
+/** Stamp of a new chunk. 0 means no stamp: the chunk is an unfinished copy, or a version of Feitian without stamps wrote it last. */
+export const FIRST_STAMP = 1;
 const PAGE_BYTES = 4096;
 export const STATE_BYTES = 512;
 const MAGIC = 0x46545243;
@@ -32,6 +34,8 @@ export interface RandomState {
   capacityBytes: number;
   /** Replicas with another version are never read or written. */
   version: number;
+  /** The highest stamp of its writes (core/random-replicas.ts). */
+  stamp: number;
   /** The end of the last written byte; 0 if there is none. */
   end: number;
   /** Number of the checkpoint: the region with the larger one is current. */
@@ -83,6 +87,7 @@ function encodePage(magic: number, state: RandomState, tableCrc: number, crc: Cr
   page.writeUInt32LE(state.version, at + 4);
   page.writeUInt32LE(state.end, at + 8);
   page.writeDoubleLE(state.sequence, at + 12);
+  page.writeDoubleLE(state.stamp, at + 20);
   page.writeUInt32LE(tableCrc, STATE_BYTES - 8);
   page.writeUInt32LE(crc(page.subarray(0, STATE_BYTES - 4)), STATE_BYTES - 4);
   return page;
@@ -108,6 +113,7 @@ function decodePage(magic: number, page: Buffer, crc: Crc): (RandomState & { tab
     version: page.readUInt32LE(at + 4),
     end: page.readUInt32LE(at + 8),
     sequence: page.readDoubleLE(at + 12),
+    stamp: page.readDoubleLE(at + 20),
     tableCrc: page.readUInt32LE(STATE_BYTES - 8),
   };
 }

@@ -30,16 +30,19 @@ const HEADER_MAGIC = 0x46544a48;
 const RECORD_MAGIC = 0x46544a52;
 /** Size of the fields before the id. */
 const FIXED_BYTES = 48;
+const STAMP_BYTES = 8;
 
 export const RECORD_KINDS = ['make', 'write', 'cut', 'version', 'delete'] as const;
 export type RecordKind = (typeof RECORD_KINDS)[number];
 
-/** One change of one chunk. `version` and `end` are the values after the change. */
+/** One change of one chunk. `version`, `stamp` and `end` are the values after the change. */
 export interface JournalRecord {
   kind: RecordKind;
   chunk: string;
   capacityBytes: number;
   version: number;
+  /** Absent in a record that has no room for it: see `hasRoomForStamp`. */
+  stamp?: number | undefined;
   end: number;
   /** The last checkpoint of the chunk (`RandomState.sequence`) before this record. */
   base: number;
@@ -61,6 +64,15 @@ const padded = (bytes: number): number => Math.ceil(bytes / SECTOR_BYTES) * SECT
 /** The size of a record with this many blocks. */
 export function recordBytes(chunk: string, blocks: number): number {
   return padded(FIXED_BYTES + chunk.length + 4 * blocks) + blocks * RANDOM_BLOCK_BYTES;
+}
+
+/**
+ * The stamp is in the padding at the end of a record's head, so that versions without stamps can read the journal. A few lengths leave too little
+ * padding. Such a record is followed by a `version` record with the stamp.
+ */
+export function hasRoomForStamp(chunk: string, blocks: number): boolean {
+  const usedBytes = FIXED_BYTES + chunk.length + 4 * blocks;
+  return usedBytes + STAMP_BYTES <= padded(usedBytes);
 }
 
 /** The head of a record. Its blocks must follow. */
@@ -85,6 +97,7 @@ export function encodeRecordHead(
   head.writeUInt32LE(record.base, 44);
   head.write(chunk, FIXED_BYTES, 'latin1');
   for (const [i, sum] of sums.entries()) head.writeUInt32LE(sum, FIXED_BYTES + chunk.length + 4 * i);
+  if (hasRoomForStamp(chunk, blocks.length)) head.writeDoubleLE(record.stamp ?? 0, head.length - STAMP_BYTES);
   head.writeUInt32LE(crc(head.subarray(8)), 4);
   return head;
 }
@@ -115,9 +128,11 @@ export function decodeRecord(
   });
   const sums = blocks.map((_, i) => head.readUInt32LE(FIXED_BYTES + idBytes + 4 * i));
   if (blocks.some((block, i) => sumOf(block) !== sums[i])) return undefined;
+  const chunk = head.toString('latin1', FIXED_BYTES, FIXED_BYTES + idBytes);
   const record: JournalRecord = {
     kind,
-    chunk: head.toString('latin1', FIXED_BYTES, FIXED_BYTES + idBytes),
+    chunk,
+    stamp: hasRoomForStamp(chunk, count) ? head.readDoubleLE(headBytes - STAMP_BYTES) : undefined,
     capacityBytes: head.readUInt32LE(24),
     version: head.readUInt32LE(28),
     end: head.readUInt32LE(32),

@@ -80,6 +80,19 @@ export function planWithLosses(chunks: readonly FoundChunk[]): { plan: Recovery;
   }
 }
 
+/**
+ * A file is not closed with fewer than `minReplicas` of a chunk while silent servers may come back. It is when they count as dead, because only a
+ * closed file gets new replicas. This holds for `random` files too.
+ */
+export function mustAwaitServers(chunk: {
+  count: number;
+  minReplicas: number;
+  silent: readonly string[];
+  dead: readonly string[];
+}): boolean {
+  return chunk.count < chunk.minReplicas && chunk.silent.some((node) => !chunk.dead.includes(node));
+}
+
 /** The length that all replicas have. Replicas of restarted servers only count if there is no other. */
 export function shortestOf(replicas: readonly { readonly length: number; readonly certain?: boolean | undefined }[]): number {
   const certain = replicas.filter((replica) => replica.certain);

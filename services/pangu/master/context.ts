@@ -19,6 +19,8 @@ export interface ChunkServerInfo extends PlacementNode {
   disks?: readonly DiskSpace[];
   /** Since when this master has seen it registered, by `performance.now()`. */
   upSinceMs?: number;
+  /** Orders servers by their last registration, in the same way on all masters. */
+  registration?: number;
 }
 
 /** The chunk servers that are registered now. */

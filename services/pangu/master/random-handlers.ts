@@ -6,6 +6,7 @@ import { randomAllocate } from './ops/random-allocate.ts';
 import { randomClonePrepare, randomClonePublish } from './ops/random-clone.ts';
 import { randomCommit } from './ops/random-commit.ts';
 import { randomCreate } from './ops/random-create.ts';
+import { randomDiscard } from './ops/random-discard.ts';
 import { randomLocate } from './ops/random-locate.ts';
 import { bumpVersion, randomMend, randomShort } from './ops/random-mend.ts';
 import { randomOpen } from './ops/random-open.ts';
@@ -31,6 +32,7 @@ export function randomHandlers(context: MasterContext, { handle, handleAs, handl
     randomCommit: handleFile('write', randomCommit),
     randomTruncate: handleFile('write', randomTruncate),
     randomCutDone: handleFile('write', randomCutDone),
+    randomDiscard: handleFile('write', randomDiscard),
     randomClonePrepare: async (request: RequestOf<'randomClonePrepare'>, call: CallContext) => {
       await assertMay('read')({ file: request.file }, call);
       // Only the writer may clone an open file, and an epoch is easy to guess.

@@ -9,6 +9,9 @@ import type { LogChunk } from './log-chunk.ts';
 /** A replica that does not answer for this long has failed. All writers of the log wait for it meanwhile. */
 const BATCH_TIMEOUT_MS = 3_000;
 
+/** A master is told the acknowledged length this long after it has grown. It then recognises a replica whose disk was put back to a snapshot. */
+const REPORT_MS = 500;
+
 interface Call {
   readonly writer: string;
   readonly sequence: number;
@@ -32,6 +35,7 @@ export class LogPrimary {
   #working = false;
   #acknowledgedLength = 0;
   #ended: ChunkError | undefined;
+  #reportTimer: NodeJS.Timeout | undefined;
 
   /**
    * `confirm`: asks a master whether the log may continue in this chunk, and reports its length. `lengthMax`: where a quota ends the chunk before
@@ -125,6 +129,17 @@ export class LogPrimary {
       at += call.bytes.length;
     }
     this.#acknowledgedLength = at;
+    if (offset > 0) this.#reportSoon();
+  }
+
+  #reportSoon(): void {
+    this.#reportTimer ??= setTimeout(async () => {
+      const length = this.#acknowledgedLength;
+      // A report that fails is not repeated: the next batch makes another, and the replicas still tell the length.
+      await this.#confirm(length).catch(() => {});
+      this.#reportTimer = undefined;
+      if (this.#acknowledgedLength > length) this.#reportSoon();
+    }, REPORT_MS).unref();
   }
 
   #end(error: ChunkError): void {

@@ -1,7 +1,9 @@
 import type { ChunkServerContext, Request } from '../context.ts';
 
 export async function verify(context: ChunkServerContext, request: Request<'verify'>) {
-  if (await context.random.has(request.chunk)) await context.random.verify(request.chunk);
-  else await context.store.useAnew(request.chunk, (file) => file.verify(request.length));
+  if (await context.random.has(request.chunk)) {
+    await context.random.assertComplete(request.chunk, request.stampMin);
+    await context.random.verify(request.chunk);
+  } else await context.store.useAnew(request.chunk, (file) => file.verify(request.length));
   return {};
 }

@@ -15,8 +15,8 @@ export async function clone({ node, random: store, draining, log }: ChunkServerC
     chunks,
     AT_ONCE,
     () => true,
-    ({ from, version, chunk }) =>
-      store.clone(from, { version, chunk }).catch((error) => {
+    ({ from, version, stampMin, chunk }) =>
+      store.clone(from, { version, stampMin, chunk }).catch((error) => {
         log.warn({ chunk: from, error: messageOf(error) }, 'random.clone.failed');
         failed.push({ chunk, reason: messageOf(error) });
       }),

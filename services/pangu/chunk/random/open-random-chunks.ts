@@ -6,7 +6,7 @@ import { ChunkError } from '../../chunk-contract.ts';
 import { diskError } from '../disk.ts';
 import { Quarantine } from '../disks/quarantine.ts';
 import { hasSoundFile } from './has-sound-file.ts';
-import { RandomChunk } from './random-chunk.ts';
+import { type Expected, RandomChunk } from './random-chunk.ts';
 import type { SharedFiles } from './shared-files.ts';
 
 /** Maximum number of idle open chunks. Each has a file descriptor and 64 KiB of checksums per 64 MiB. */
@@ -79,11 +79,11 @@ export class OpenRandomChunks {
   }
 
   /** Checks a chunk without reading its data. If the chunk was not open, it is closed again at once, so that it does not evict others. */
-  async inspect(chunk: string, capacityBytes: number): Promise<void> {
-    if (this.#opening.has(chunk)) return this.use(chunk, (file) => file.inspect());
-    if (await this.#orBringBack(chunk, () => hasSoundFile(this.#file(chunk), chunk, capacityBytes))) return;
+  async inspect(chunk: string, capacityBytes: number, expected: Partial<Expected>): Promise<void> {
+    if (this.#opening.has(chunk)) return this.use(chunk, (file) => file.inspect(expected));
+    if (await this.#orBringBack(chunk, () => hasSoundFile(this.#file(chunk), chunk, capacityBytes, expected))) return;
     const file = await RandomChunk.open(this.#files, chunk, this.#bases.get(chunk));
-    await file.inspect().finally(() => file.close());
+    await file.inspect(expected).finally(() => file.close());
   }
 
   /** Opens a chunk's file, and first restores it if it is in quarantine. */

@@ -34,22 +34,21 @@ export function randomHandlers(context: ChunkServerContext): Handlers {
     },
     randomWrite: async (request, call) => {
       await permit(call, 'write', request);
-      const { chunk, offset, version, durable } = request;
+      const { chunk, offset, version, stampMin, stamp, durable } = request;
       const bytes = call.attachment;
       if (crc(bytes) !== request.crc)
         throw new ChunkError('BadChecksum', `bytes for chunk ${chunk} were damaged in transit`, { details: { offset } });
-      await store.write(chunk, { version, offset, bytes, durable, copyWaitMs: COPY_WAIT_MS });
+      const stampBefore = await store.write(chunk, { version, stampMin, stamp, offset, bytes, durable, copyWaitMs: COPY_WAIT_MS });
       context.store.traffic.writtenBytes += bytes.length;
-      return { boot: BOOT };
+      return { boot: BOOT, stampBefore };
     },
     randomCut: async (request, call) => {
       await permit(call, 'write', request);
-      await store.cut(request.chunk, request);
-      return { boot: BOOT };
+      return { boot: BOOT, stampBefore: await store.cut(request.chunk, request) };
     },
     randomSync: async (request, call) => {
       await permit(call, 'write', request);
-      await store.assertVersion(request.chunk, request.version);
+      await store.assertCurrent(request.chunk, request);
       await store.sync();
       return { boot: BOOT };
     },
@@ -61,13 +60,13 @@ export function randomHandlers(context: ChunkServerContext): Handlers {
     },
     randomSetVersion: async (request) => {
       check(request);
-      return store.setVersion(request.chunk, request.version);
+      return store.setVersion(request.chunk, request.version, request.stampMin);
     },
     randomSums: async (request, call) => {
       await permit(call, 'read', request);
-      await store.assertVersion(request.chunk, request.version);
-      const { end, digest, sums } = await store.sums(request.chunk);
-      return { body: { end, digest }, attachment: tableBytes(sums) };
+      await store.assertCurrent(request.chunk, request);
+      const { stamp, end, digest, sums } = await store.sums(request.chunk);
+      return { body: { stamp, end, digest }, attachment: tableBytes(sums) };
     },
     randomClone: (request) => {
       check(request);

@@ -1,6 +1,6 @@
 import { FeitianError, hasCode, messageOf } from '../../../base/errors.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { blocksIn, RANDOM_BLOCK_BYTES, readTable } from '../../core/random-format.ts';
+import { blocksIn, FIRST_STAMP, RANDOM_BLOCK_BYTES, readTable } from '../../core/random-format.ts';
 import { differingRanges } from '../../core/random-ranges.ts';
 import { crc } from '../../crc.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../../random-chunk-contract.ts';
@@ -17,19 +17,21 @@ const UNCOUNTED_VERSION = 0;
  * after an interrupted pull, and quickly repairs a replica that only lacks the last writes of a failed writer.
  */
 export async function pull({ node, random: store, draining, chunkServerAt }: ChunkServerContext, request: Request<'randomPull'>) {
-  const { chunk, capacityBytes, from } = request;
+  const { chunk, capacityBytes, from, stampMin = 0, ownVersion } = request;
   const source = chunkServerAt(from.address);
-  const asked = { node: from.node, chunk, version: request.version };
+  const asked = { node: from.node, chunk, version: request.version, stampMin };
+  if (ownVersion !== undefined) await store.assertCurrent(chunk, { version: ownVersion });
   if (!(await isSound(() => store.has(chunk)))) await store.delete(chunk);
   if (!(await store.has(chunk))) {
     if (draining.on) throw new ChunkError('Draining', `${node} is being drained and takes no new chunks`);
     await store.make(chunk, capacityBytes, UNCOUNTED_VERSION);
   }
-  const { version, sums } = await store.sums(chunk);
+  const own = await store.sums(chunk);
+  const version = ownVersion ?? own.version;
   const there = await ofSource(from.node, () => source.randomSums(asked, { timeoutMs: READ_TIMEOUT_MS }));
   const theirs = readTable(there.attachment, blocksIn(capacityBytes));
   let copiedBytes = 0;
-  for (const { block, count } of differingRanges(sums, theirs, BLOCKS_MAX)) {
+  for (const { block, count } of differingRanges(own.sums, theirs, BLOCKS_MAX)) {
     const offset = block * RANDOM_BLOCK_BYTES;
     const length = count * RANDOM_BLOCK_BYTES;
     const { attachment: bytes, body } = await ofSource(from.node, () =>
@@ -42,9 +44,10 @@ export async function pull({ node, random: store, draining, chunkServerAt }: Chu
     await store.write(chunk, { version, offset, bytes, durable: false });
     copiedBytes += length;
   }
-  await store.setEnd(chunk, { version, end: there.body.end });
-  const { end, digest } = await store.sums(chunk);
-  return { end, digest, copiedBytes };
+  // The stamp comes last, so that an interrupted pull does not look complete.
+  await store.setEnd(chunk, { version, end: there.body.end, stamp: Math.max(there.body.stamp ?? 0, stampMin, FIRST_STAMP) });
+  const { stamp, end, digest } = await store.sums(chunk);
+  return { stamp, end, digest, copiedBytes };
 }
 
 /** False for a file that is damaged and cannot be opened. */

@@ -3,6 +3,7 @@ import { ChunkError } from '../../chunk-contract.ts';
 import {
   blocksIn,
   encodeRegion,
+  FIRST_STAMP,
   FIRST_VERSION,
   RANDOM_BLOCK_BYTES,
   type RandomState,
@@ -31,6 +32,12 @@ const RUN_BLOCKS_MAX = 256;
 /** How often a read is repeated if a checkpoint completes during it. */
 const READ_LOOKS = 3;
 
+/** What a request expects of a replica. */
+export interface Expected {
+  version: number;
+  stampMin?: number | undefined;
+}
+
 interface Sinking {
   blocks: Map<number, HeldBlock>;
   state: RandomState;
@@ -44,12 +51,13 @@ interface Sinking {
  *   table     in the file, with this checksum; a checksum of 0 means all zeros, and the block is not read
  *
  * A change and its journal record are made in the same tick (random-store.ts), so no partial change is ever visible.
- * While a chunk shares its file with others, only its version and end can change. Call `unshare` before a block is changed.
+ * While a chunk shares its file with others, only its version, stamp and end can change. Call `unshare` before a block is changed.
  */
 export class RandomChunk {
   readonly id: string;
   readonly capacityBytes: number;
   version: number;
+  stamp: number;
   end: number;
   deleted = false;
   /** Running operations. Only a chunk without any can be closed. */
@@ -76,6 +84,7 @@ export class RandomChunk {
     this.id = state.chunk;
     this.capacityBytes = state.capacityBytes;
     this.version = state.version;
+    this.stamp = state.stamp;
     this.end = state.end;
     this.#sequence = state.sequence;
     this.#table = table;
@@ -84,7 +93,8 @@ export class RandomChunk {
 
   /** Creates a chunk that exists only in the journal so far. */
   static make(files: SharedFiles, chunk: string, capacityBytes: number, version: number): RandomChunk {
-    const made = new RandomChunk(files, { chunk, capacityBytes, version, end: 0, sequence: 0 }, new Uint32Array(blocksIn(capacityBytes)));
+    const state = { chunk, capacityBytes, version, stamp: version < FIRST_VERSION ? 0 : FIRST_STAMP, end: 0, sequence: 0 };
+    const made = new RandomChunk(files, state, new Uint32Array(blocksIn(capacityBytes)));
     made.#changed = true;
     return made;
   }
@@ -110,9 +120,10 @@ export class RandomChunk {
     return this.#whileSettled(async () => (await RandomChunk.open(this.#files, this.id)).close());
   }
 
-  /** Checks that the file exists by name and is long enough for all blocks in its table. Errors: NoChunk, BadRange, DiskFailed. */
-  inspect(): Promise<void> {
-    return this.#whileSettled(async () => {
+  /** Checks that the file exists by name and is long enough for all blocks in its table. Errors: NoChunk, StaleVersion, BadRange, DiskFailed. */
+  async inspect({ version = this.version, stampMin }: Partial<Expected>): Promise<void> {
+    this.assertCurrent({ version, stampMin });
+    await this.#whileSettled(async () => {
       const blocks = this.#table.findLastIndex((sum) => sum !== 0) + 1;
       const expected = randomDataOffset(this.capacityBytes) + blocks * RANDOM_BLOCK_BYTES;
       const bytes = await fileBytesAt(await this.#files.dataPath(this.id));
@@ -152,10 +163,19 @@ export class RandomChunk {
   }
 
   /** Errors: StaleVersion, NoChunk. */
-  assertVersion(version: number): void {
+  assertCurrent({ version, stampMin }: Expected): void {
     if (this.deleted) throw new ChunkError('NoChunk', `chunk ${this.id} was deleted`);
     if (version !== this.version)
       throw new ChunkError('StaleVersion', `chunk ${this.id} has version ${this.version} here, not ${version}`, {
+        details: { version: this.version },
+      });
+    this.assertComplete(stampMin);
+  }
+
+  /** A replica without a stamp has only its version to tell. Errors: StaleVersion. */
+  assertComplete(stampMin = 0): void {
+    if (this.stamp > 0 && this.stamp < stampMin)
+      throw new ChunkError('StaleVersion', `chunk ${this.id} lacks confirmed writes here: it has stamp ${this.stamp}, not ${stampMin}`, {
         details: { version: this.version },
       });
   }
@@ -170,8 +190,9 @@ export class RandomChunk {
     this.#changed = true;
   }
 
-  /** Marks the version or the end as changed. */
-  change(state: { version?: number; end?: number }): void {
+  /** Marks the version, the stamp or the end as changed. */
+  change(state: { version?: number; stamp?: number | undefined; end?: number }): void {
+    this.stamp = state.stamp ?? this.stamp;
     this.version = state.version ?? this.version;
     this.end = state.end ?? this.end;
     this.#changed = true;
@@ -253,8 +274,7 @@ export class RandomChunk {
   /** Starts a checkpoint of everything in memory; `sink` writes it. */
   turn(): void {
     if (this.isClean || this.#sinking) return;
-    const state = { chunk: this.id, capacityBytes: this.capacityBytes, version: this.version, end: this.end, sequence: this.#sequence + 1 };
-    this.#sinking = { blocks: this.#fresh, state };
+    this.#sinking = { blocks: this.#fresh, state: this.#stateAt(this.#sequence + 1) };
     this.#fresh = new Map();
     this.#changed = false;
   }
@@ -306,8 +326,12 @@ export class RandomChunk {
   }
 
   #stored(): StoredChunk {
-    const { id: chunk, capacityBytes, version, end } = this;
-    return { state: { chunk, capacityBytes, version, end, sequence: this.#sequence }, table: this.#table, isDeleted: () => this.deleted };
+    return { state: this.#stateAt(this.#sequence), table: this.#table, isDeleted: () => this.deleted };
+  }
+
+  #stateAt(sequence: number): RandomState {
+    const { id: chunk, capacityBytes, version, stamp, end } = this;
+    return { chunk, capacityBytes, version, stamp, end, sequence };
   }
 
   #changeFile(change: () => Promise<void>): Promise<void> {

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { type Logger, silentLogger } from '../../../base/log.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { RANDOM_BLOCK_BYTES, sumOf } from '../../core/random-format.ts';
-import { type JournalRecord, recordBytes, SEGMENT_BYTES_DEFAULT, SPARE_SEGMENTS } from '../../core/random-journal.ts';
+import { FIRST_STAMP, RANDOM_BLOCK_BYTES, sumOf } from '../../core/random-format.ts';
+import { hasRoomForStamp, type JournalRecord, recordBytes, SEGMENT_BYTES_DEFAULT, SPARE_SEGMENTS } from '../../core/random-journal.ts';
 import { crc } from '../../crc.ts';
 import { DirectorySync } from '../directory-sync.ts';
 import type { Quarantine } from '../disks/quarantine.ts';
@@ -12,7 +12,7 @@ import { diskBytesOf } from './disk-bytes-of.ts';
 import { type Commit, Journal } from './journal.ts';
 import { JournalOpening } from './journal-opening.ts';
 import { OpenRandomChunks } from './open-random-chunks.ts';
-import { badRange, type RandomChunk } from './random-chunk.ts';
+import { badRange, type Expected, type RandomChunk } from './random-chunk.ts';
 import { SharedFiles } from './shared-files.ts';
 import { Sinking } from './sinking.ts';
 import { SpareSpace } from './spare-space.ts';
@@ -21,6 +21,9 @@ export interface RandomStoreOptions {
   segmentBytes?: number;
   log?: Logger;
 }
+
+/** `stamp`: absent from clients without stamps, and from copies. */
+type Change = Expected & { stamp?: number | undefined; durable: boolean };
 
 /**
  * The chunks of random files on one disk, `<directory>/chunks/<chunk>`, and a journal to which all changes are written first.
@@ -83,7 +86,7 @@ export class RandomStore {
     if (!this.#journal.isWanted) await this.#assertRoom();
     await this.#journal.begin();
     if (await this.has(chunk)) {
-      await this.#use(chunk, async (there) => there.assertVersion(version));
+      await this.#use(chunk, async (there) => there.assertCurrent({ version }));
       return this.sync();
     }
     await this.#assertRoom();
@@ -106,9 +109,9 @@ export class RandomStore {
   }
 
   /** Creates `chunk` with the bytes of `from`, which must have at least this version. Errors: those of `RandomChunk.cloneAs`. */
-  clone(from: string, { version, chunk }: { version: number; chunk: string }): Promise<void> {
+  clone(from: string, { version, stampMin, chunk }: Expected & { chunk: string }): Promise<void> {
     return this.#use(from, async (file) => {
-      if (file.version < version) file.assertVersion(version);
+      file.assertCurrent({ version: Math.max(version, file.version), stampMin });
       await file.cloneAs(chunk);
     });
   }
@@ -116,17 +119,15 @@ export class RandomStore {
   /**
    * A shared chunk is copied first. `copyWaitMs`: how long to wait for that; the copy continues afterwards.
    * Errors: NoChunk, StaleVersion, BadRange, NoSpace, DiskFailed, BadChecksum (a block that is partly changed is damaged), Copying.
+   * @returns the chunk's stamp before this write
    */
-  write(
-    chunk: string,
-    write: { version: number; offset: number; bytes: Uint8Array; durable: boolean; copyWaitMs?: number },
-  ): Promise<void> {
-    const { version, offset, bytes, durable, copyWaitMs } = write;
+  write(chunk: string, write: Change & { offset: number; bytes: Uint8Array; copyWaitMs?: number }): Promise<number> {
+    const { offset, bytes, copyWaitMs } = write;
     return this.#use(chunk, async (file) => {
-      file.assertVersion(version);
+      file.assertCurrent(write);
       const end = offset + bytes.length;
       if (end > file.capacityBytes) throw badRange(file, `${end} bytes exceed the capacity of ${file.capacityBytes}`);
-      if (bytes.length === 0) return;
+      if (bytes.length === 0) return this.#stampOnly(file, write);
       await this.#assertRoom();
       if (file.isShared && copyWaitMs !== undefined)
         await awaitCopy(
@@ -138,7 +139,7 @@ export class RandomStore {
       const count = Math.ceil(end / RANDOM_BLOCK_BYTES) - first;
       const at = offset - first * RANDOM_BLOCK_BYTES;
       const parts = { head: at > 0 ? first : undefined, tail: end % RANDOM_BLOCK_BYTES > 0 ? first + count - 1 : undefined };
-      await this.#change(file, { version, bytes: recordBytes(chunk, count), durable, ...parts }, (head, tail) => {
+      return this.#change(file, write, { count, ...parts }, (head, tail) => {
         const image = Buffer.allocUnsafeSlow(count * RANDOM_BLOCK_BYTES);
         if (head) image.set(head, 0);
         if (tail) image.set(tail, (count - 1) * RANDOM_BLOCK_BYTES);
@@ -150,16 +151,16 @@ export class RandomStore {
     });
   }
 
-  /** Sets the chunk to zeros from `length` on. */
-  cut(chunk: string, cut: { version: number; length: number; durable: boolean }): Promise<void> {
-    const { version, length, durable } = cut;
+  /** Sets the chunk to zeros from `length` on. @returns the chunk's stamp before this */
+  cut(chunk: string, cut: Change & { length: number }): Promise<number> {
+    const { length } = cut;
     return this.#use(chunk, async (file) => {
-      file.assertVersion(version);
-      if (length >= file.end) return;
+      file.assertCurrent(cut);
+      if (length >= file.end) return this.#stampOnly(file, cut);
       const part = length % RANDOM_BLOCK_BYTES;
       const first = Math.floor(length / RANDOM_BLOCK_BYTES);
       const head = part > 0 ? first : undefined;
-      await this.#change(file, { version, bytes: recordBytes(chunk, 1), durable, head }, (kept) => {
+      return this.#change(file, cut, { count: 1, head }, (kept) => {
         const blocks: Uint8Array[] = [];
         if (kept) {
           const image = Buffer.alloc(RANDOM_BLOCK_BYTES);
@@ -172,52 +173,60 @@ export class RandomStore {
     });
   }
 
-  /** Never sets an older version. Errors: NoChunk, StaleVersion (the chunk has a newer one). */
-  setVersion(chunk: string, version: number): Promise<{ end: number; digest: number }> {
+  /** Never sets an older version. A replica without a stamp gets `stampMin`. Errors: NoChunk, StaleVersion (it has a newer version, or is stale). */
+  setVersion(chunk: string, version: number, stampMin?: number): Promise<{ stamp: number; end: number; digest: number }> {
     return this.#use(chunk, async (file) => {
-      if (file.version > version) file.assertVersion(version);
+      file.assertCurrent({ version: Math.min(version, file.version), stampMin });
       if (file.version < version) {
         await this.#withRoom(recordBytes(chunk, 0), (journal) => {
           if (file.version >= version) return;
-          file.change({ version });
+          file.change({ version, stamp: file.stamp || Math.max(stampMin ?? 0, FIRST_STAMP) });
           this.#record(journal, file, { kind: 'version' }, true);
         });
       }
       // Sync even if the version was already set: it and the blocks covered by the digest may not be on disk yet.
       await this.#journal.get().then((journal) => journal.sync());
-      return { end: file.end, digest: file.digest() };
+      return { stamp: file.stamp, end: file.end, digest: file.digest() };
     });
   }
 
-  read(chunk: string, read: { version: number; offset: number; length: number }): Promise<Buffer> {
+  read(chunk: string, read: Expected & { offset: number; length: number }): Promise<Buffer> {
     return this.#use(chunk, async (file) => {
-      file.assertVersion(read.version);
+      file.assertCurrent(read);
       if (read.offset + read.length > file.capacityBytes) throw badRange(file, `a read up to ${read.offset + read.length}`);
       const bytes = await file.read(read.offset, read.length);
-      file.assertVersion(read.version);
+      file.assertCurrent(read);
       return bytes;
     });
   }
 
   /** Errors: NoChunk, StaleVersion. */
-  assertVersion(chunk: string, version: number): Promise<void> {
-    return this.#use(chunk, async (file) => file.assertVersion(version));
+  assertCurrent(chunk: string, expected: Expected): Promise<void> {
+    return this.#use(chunk, async (file) => file.assertCurrent(expected));
   }
 
-  /** Sets the chunk's end when all its blocks are up to date, and syncs everything. */
-  async setEnd(chunk: string, { version, end }: { version: number; end: number }): Promise<void> {
+  /** Errors: NoChunk, StaleVersion. */
+  assertComplete(chunk: string, stampMin: number | undefined): Promise<void> {
+    return this.#use(chunk, async (file) => file.assertComplete(stampMin));
+  }
+
+  /** Sets the chunk's end and stamp when all its blocks are up to date, and syncs everything. */
+  async setEnd(chunk: string, { version, end, stamp }: { version: number; end: number; stamp?: number }): Promise<void> {
     await this.#use(chunk, (file) =>
       this.#withRoom(recordBytes(chunk, 0), async (journal) => {
-        file.assertVersion(version);
-        file.change({ end });
+        file.assertCurrent({ version });
+        file.change({ end, stamp });
         await this.#record(journal, file, { kind: 'version' }, true).promise;
       }),
     );
   }
 
   /** The checksum of each block, and the end of the chunk. */
-  sums(chunk: string): Promise<{ version: number; end: number; sums: Uint32Array; digest: number }> {
-    return this.#use(chunk, async (file) => ({ version: file.version, end: file.end, sums: file.sums(), digest: file.digest() }));
+  sums(chunk: string): Promise<{ version: number; stamp: number; end: number; sums: Uint32Array; digest: number }> {
+    return this.#use(chunk, async (file) => {
+      const { version, stamp, end } = file;
+      return { version, stamp, end, sums: file.sums(), digest: file.digest() };
+    });
   }
 
   /** Syncs everything that was acknowledged so far. */
@@ -225,9 +234,9 @@ export class RandomStore {
     if (this.#journal.isWanted) await (await this.#journal.get()).sync();
   }
 
-  /** Checks the chunk's header and the size of its file, without reading its data. Errors: NoChunk, BadChecksum, BadRange, DiskFailed. */
-  inspect(chunk: string, capacityBytes: number): Promise<void> {
-    return this.#journal.get().then(() => this.#chunks.inspect(chunk, capacityBytes));
+  /** Checks the chunk's header and the size of its file, without reading its data. Errors: NoChunk, StaleVersion, BadChecksum, BadRange, DiskFailed. */
+  inspect(chunk: string, capacityBytes: number, expected: Partial<Expected> = {}): Promise<void> {
+    return this.#journal.get().then(() => this.#chunks.inspect(chunk, capacityBytes, expected));
   }
 
   /** Reads and verifies the whole chunk; calls `pause` after each piece. Errors: BadChecksum. */
@@ -298,12 +307,14 @@ export class RandomStore {
   /**
    * Changes a range of blocks. The first and last one may be changed partly (`head`, `tail`). Their other bytes are taken in the tick of the
    * change, because other operations may change or copy the block while it is being read.
+   * @returns the chunk's stamp before the change
    */
   async #change(
     file: RandomChunk,
-    { version, bytes, durable, head, tail }: BlockChange,
+    request: Change,
+    { count, head, tail }: BlockRange,
     change: (head: Uint8Array | undefined, tail: Uint8Array | undefined) => Pick<JournalRecord, 'kind' | 'firstBlock' | 'blocks'>,
-  ): Promise<void> {
+  ): Promise<number> {
     const now = (block: number | undefined, read: Uint8Array | undefined): Uint8Array | undefined => {
       const held = block === undefined ? undefined : file.held(block);
       return held ? (held.bytes ?? ZERO_BLOCK) : read;
@@ -312,25 +323,37 @@ export class RandomStore {
       if (file.isShared) await file.unshare();
       const sunk = file.sunk;
       const [headRead, tailRead] = await Promise.all([head, tail].map((block) => (block === undefined ? undefined : file.block(block))));
-      const commit = await this.#withRoom(bytes, (journal) => {
-        file.assertVersion(version);
+      const stampBefore = await this.#withRoom(recordBytes(file.id, count) + recordBytes(file.id, 0), (journal) => {
+        file.assertCurrent(request);
         if (file.sunk !== sunk || file.isShared) return undefined;
-        return this.#record(journal, file, change(now(head, headRead), now(tail, tailRead)), durable);
+        return this.#recordStamped(journal, file, request, change(now(head, headRead), now(tail, tailRead)));
       });
-      if (commit) return commit.promise;
+      if (stampBefore !== undefined) return stampBefore;
     }
   }
 
+  async #stampOnly(file: RandomChunk, request: Change): Promise<number> {
+    return await this.#withRoom(recordBytes(file.id, 0), (journal) => {
+      file.assertCurrent(request);
+      return this.#recordStamped(journal, file, request, { kind: 'version' });
+    });
+  }
+
+  /** @returns the chunk's stamp before the change, when the journal has the change */
+  async #recordStamped(journal: Journal, file: RandomChunk, { stamp = 0, durable }: Change, record: NewRecord): Promise<number> {
+    const stampBefore = file.stamp;
+    file.change({ stamp: Math.max(stampBefore, stamp) });
+    const commit = this.#record(journal, file, record, durable);
+    const isStamped = hasRoomForStamp(file.id, record.blocks?.length ?? 0);
+    await (isStamped ? commit : this.#record(journal, file, { kind: 'version' }, durable)).promise;
+    return stampBefore;
+  }
+
   /** Changes the state in memory and adds the journal record in the same tick. */
-  #record(
-    journal: Journal,
-    file: RandomChunk,
-    { kind, firstBlock = 0, blocks = [] }: Pick<JournalRecord, 'kind'> & Partial<JournalRecord>,
-    durable: boolean,
-  ): Commit {
+  #record(journal: Journal, file: RandomChunk, { kind, firstBlock = 0, blocks = [] }: NewRecord, durable: boolean): Commit {
     const sums = blocks.map((block) => sumOf(block, crc));
-    const { id: chunk, capacityBytes, version, end, base } = file;
-    const record: JournalRecord = { kind, chunk, capacityBytes, version, end, base, firstBlock, blocks, sums };
+    const { id: chunk, capacityBytes, version, stamp, end, base } = file;
+    const record: JournalRecord = { kind, chunk, capacityBytes, version, stamp, end, base, firstBlock, blocks, sums };
     const commit = journal.add(record, durable);
     this.#apply(file, record, commit);
     return commit;
@@ -345,7 +368,7 @@ export class RandomStore {
   }
 
   async #replay(record: JournalRecord): Promise<void> {
-    const { kind, chunk, capacityBytes, version, end, base } = record;
+    const { kind, chunk, capacityBytes, version, stamp, end, base } = record;
     let file = await this.#chunks.load(chunk, base).catch((error) => {
       if (error instanceof ChunkError && (error.code === 'NoChunk' || error.code === 'BadChecksum')) return undefined;
       throw error;
@@ -359,7 +382,7 @@ export class RandomStore {
       if (kind !== 'make') return;
       file = this.#chunks.make(chunk, capacityBytes, version);
     }
-    file.change({ version, end });
+    file.change({ version, stamp, end });
     this.#apply(file, { ...record, blocks: record.blocks.map((block) => Uint8Array.from(block)) }, undefined);
   }
 
@@ -434,5 +457,6 @@ function awaitCopy(chunk: string, copy: Promise<void>, waitMs: number): Promise<
   });
 }
 
-type BlockChange = { version: number; bytes: number; durable: boolean; head?: number | undefined; tail?: number | undefined };
+type NewRecord = Pick<JournalRecord, 'kind'> & Partial<JournalRecord>;
+type BlockRange = { count: number; head?: number | undefined; tail?: number | undefined };
 const ZERO_BLOCK = new Uint8Array(RANDOM_BLOCK_BYTES);

@@ -4,18 +4,21 @@ import { messageOf } from '../../../base/errors.ts';
 import { noteReplicas } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
+import { DEAD } from '../replicas/dead-nodes.ts';
 import { isUseless, judgeReplica, type Verdict } from '../replicas/judge-replica.ts';
 
 /**
  * A writer continues without replicas whose servers do not answer, and nobody has verified the remaining ones. So the dropped replicas stay on
  * their disks as spares until one of the others was found valid. If none is, a valid spare counts as a replica again. If all others are damaged,
- * any spare counts again, and they are repaired from it.
+ * any spare counts again, and they are repaired from it. A spare that missed nothing also counts again while the chunk lacks replicas.
  */
 interface Spare {
   chunk: string;
   node: string;
   length: number;
   nodes: string[];
+  /** The chunk has fewer replicas than its file wants. */
+  isShort: boolean;
 }
 
 /** Number of spares checked per round of the garbage loop. */
@@ -30,7 +33,7 @@ export type Undecided = Map<string, number>;
 /** @returns whether there may be more to do at once */
 export async function judgeSpares(context: MasterContext, undecided: Undecided): Promise<boolean> {
   const { db, chunkServers, log } = context;
-  // Spares of removed files are not needed. Those of random files missed writes and are never read again.
+  // Spares of removed files are not needed. A replica of a random file is only dropped for a write, so it is stale.
   await db.execute(sql`
     update pangu.garbage g set spare = false where spare and not exists (
       select from pangu.chunks c join pangu.inodes i on i.id = c.file where c.id = g.chunk and i.deleted_at is null and i.kind <> 'random'
@@ -39,8 +42,9 @@ export async function judgeSpares(context: MasterContext, undecided: Undecided):
   const spares = await rows<Spare>(
     db,
     sql`
-      select g.chunk, g.node, c.length, (select coalesce(json_agg(r.node), '[]') from pangu.replicas r where r.chunk = g.chunk) as nodes
-      from pangu.garbage g join pangu.chunks c on c.id = g.chunk
+      select g.chunk, g.node, c.length, (select coalesce(json_agg(r.node), '[]') from pangu.replicas r where r.chunk = g.chunk) as nodes,
+        (select count(*) from pangu.replicas r where r.chunk = g.chunk and r.node not in ${DEAD}) < i.replicas as "isShort"
+      from pangu.garbage g join pangu.chunks c on c.id = g.chunk join pangu.inodes i on i.id = c.file
       where g.spare and g.node in (select jsonb_array_elements_text(${JSON.stringify(up)}::jsonb)) and c.state = 'sealed'
       order by random() limit ${BATCH}`,
   );
@@ -68,6 +72,8 @@ export async function judgeSpares(context: MasterContext, undecided: Undecided):
 /** Returns whether the spare can be deleted. If the other replicas are unusable, it becomes a replica again and is kept. */
 async function mayGo(context: MasterContext, spare: Spare): Promise<boolean> {
   const { chunk, length, nodes } = spare;
+  if (spare.isShort && (await judgeReplica(context, chunk, spare.node, length)).kind === 'good')
+    return !(await countAgain(context, spare, 'it missed nothing, and the chunk lacks replicas'));
   const verdicts: Verdict[] = [];
   for (const node of nodes) {
     const verdict = await judgeReplica(context, chunk, node, length);
@@ -76,7 +82,7 @@ async function mayGo(context: MasterContext, spare: Spare): Promise<boolean> {
   }
   // Replicas on servers that are down may be valid.
   if (!verdicts.every(isUseless) && (await judgeReplica(context, chunk, spare.node, length)).kind !== 'good') return false;
-  if (!(await countAgain(context, spare))) return true;
+  if (!(await countAgain(context, spare, 'none of the remaining replicas was found valid'))) return true;
   for (const [i, node] of nodes.entries()) {
     if (isUseless(verdicts[i]!)) await reportBadReplica(context, { chunk, node, reason: verdicts[i]!.reason });
   }
@@ -84,7 +90,11 @@ async function mayGo(context: MasterContext, spare: Spare): Promise<boolean> {
 }
 
 /** @returns false if the server has nothing of the chunk */
-async function countAgain({ db, chunkServers, chunkServerAt, log }: MasterContext, { chunk, node, length }: Spare): Promise<boolean> {
+async function countAgain(
+  { db, chunkServers, chunkServerAt, log }: MasterContext,
+  { chunk, node, length }: Spare,
+  cause: string,
+): Promise<boolean> {
   const call = chunkServerAt(chunkServers.get(node)!.address);
   const found = await call.seal({ node, chunk, durable: true }, { timeoutMs: SEAL_TIMEOUT_MS });
   if (found.length === 0) return false;
@@ -95,7 +105,7 @@ async function countAgain({ db, chunkServers, chunkServerAt, log }: MasterContex
     const kept = await rows(tx, sql`delete from pangu.garbage where chunk = ${chunk} and node = ${node} and spare returning chunk`);
     if (kept.length === 0) return; // another master has handled it
     await tx.execute(sql`insert into pangu.replicas (chunk, node) values (${chunk}, ${node}) on conflict do nothing`);
-    await noteReplicas(tx, 'replicaKept', [{ chunk, node }], 'none of the remaining replicas was found valid');
+    await noteReplicas(tx, 'replicaKept', [{ chunk, node }], cause);
   });
   log.warn({ chunk, node, length: found.length }, 'spare.counts-again');
   return true;

@@ -17,7 +17,7 @@ export async function watchChunkServers(nuwa: NuwaClient, log: Logger): Promise<
     log,
     up: (instance) => {
       const known = servers.get(instance.instance);
-      const upSinceMs = known?.address === instance.address ? known.upSinceMs : performance.now();
+      const upSinceMs = known?.registration === instance.registration ? known.upSinceMs : performance.now();
       servers.set(instance.instance, { ...infoOf(instance), upSinceMs });
     },
     down: (id) => void servers.delete(id),
@@ -25,12 +25,13 @@ export async function watchChunkServers(nuwa: NuwaClient, log: Logger): Promise<
   return { list: () => [...servers.values()], get: (node) => servers.get(node), stop: () => stopping.abort() };
 }
 
-function infoOf({ instance, rack = '', address, attributes }: ServiceInstance): ChunkServerInfo {
+function infoOf({ instance, rack = '', address, attributes, registration }: ServiceInstance): ChunkServerInfo {
   const { freeBytes, totalBytes, chunkRoomBytes, randomFreeBytes, busy, machine, draining, disks } = attributes;
   return {
     id: instance,
     rack,
     address,
+    registration,
     freeBytes: numberOf(freeBytes),
     totalBytes: numberOf(totalBytes),
     ...(typeof chunkRoomBytes === 'number' ? { chunkRoomBytes } : {}),

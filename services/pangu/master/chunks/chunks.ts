@@ -128,7 +128,7 @@ export const SETTLED = sql`(c.state = 'sealed' or (i.kind = 'random' and i.state
 
 /**
  * The number of bytes of chunk `c` of file `i` on one replica, as far as masters know. The `length` of a random file's chunk is its maximum size.
- * For a log's open chunk, masters only know the first records, so it counts when it is sealed.
+ * A log's open chunk counts when it is sealed, as it does for the size of the file.
  */
 export const HELD_BYTES = sql`(case
   when i.kind = 'random' then least(c.length, greatest(i.size - c."offset", 0))

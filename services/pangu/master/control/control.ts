@@ -9,6 +9,7 @@ import type { NuwaClient } from '../../../nuwa/contract.ts';
 import { Pace } from '../../core/pace.ts';
 import type { MasterContext } from '../context.ts';
 import { healingOf } from '../settings.ts';
+import { type Checked, checkReturned } from './check-returned.ts';
 import { repairClaim } from './claim.ts';
 import type { ControlContext } from './context.ts';
 import { findDeviations } from './deviations.ts';
@@ -117,6 +118,8 @@ interface Duty {
 function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required<ControlOptions>): Duty[] {
   const pace = new Pace(Number.POSITIVE_INFINITY);
   const suspects: Suspects = new Map();
+  const checked: Checked = new Map();
+  const older = new Set<string>();
   let sweptAtMs = Number.NEGATIVE_INFINITY;
   let misfits: Misfits | undefined;
   let calm = { up: '', untilMs: 0 };
@@ -124,7 +127,7 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
     {
       name: 'mark',
       run: async () => {
-        misfits = await markStorage(control);
+        misfits = await markStorage(control, (node) => older.add(node));
         return markMs;
       },
     },
@@ -145,6 +148,13 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
       run: async () => {
         const { worked, lookMs } = await mendOnce(control, pace);
         return worked ? 0 : Math.max(mendMs, lookMs * PAUSE_SHARE);
+      },
+    },
+    {
+      name: 'check',
+      run: async () => {
+        if (misfits) await checkReturned(control, checked, misfits, older);
+        return mendMs;
       },
     },
     {

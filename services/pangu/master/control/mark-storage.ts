@@ -23,7 +23,8 @@ export interface Misfits {
   nodes: ReadonlySet<string>;
 }
 
-export async function markStorage(control: ControlContext): Promise<Misfits> {
+/** `onOlder`: called for a node with a disk that was restored from an older copy. */
+export async function markStorage(control: ControlContext, onOlder: (node: string) => void = () => {}): Promise<Misfits> {
   const { db, chunkServers, holder, log } = control;
   const mark = await inTransaction(db, async (tx) => {
     await assertControl(tx, holder);
@@ -35,7 +36,7 @@ export async function markStorage(control: ControlContext): Promise<Misfits> {
   await Promise.all(
     chunkServers.list().map(async ({ id: node }) => {
       try {
-        const misfits = await markServer(control, node, mark, confirmed);
+        const misfits = await markServer(control, node, { mark, confirmed, onOlder });
         for (const { disk, standing } of misfits) log.error({ node, disk, standing, database: mark }, 'storage.disk-does-not-fit');
         if (misfits.length > 0) nodes.add(node);
       } catch (error) {
@@ -73,8 +74,7 @@ interface Misfit {
 async function markServer(
   control: ControlContext,
   node: string,
-  mark: StorageMark,
-  confirmed: ReadonlyMap<string, ConfirmedPart>,
+  { mark, confirmed, onOlder }: { mark: StorageMark; confirmed: ReadonlyMap<string, ConfirmedPart>; onOlder(node: string): void },
 ): Promise<Misfit[]> {
   const { db, chunkServers, chunkServerAt } = control;
   const server = chunkServers.get(node);
@@ -92,7 +92,11 @@ async function markServer(
   const misfits: Misfit[] = [];
   for (const { disk, marked, before } of found) {
     const name = diskPart(disk);
-    // A disk that was restored from an older copy lacks chunks, which are copied again. That does no harm.
+    // A disk that was restored from an older copy is accepted: its missing and stale replicas are never read, and are repaired (check-returned.ts).
+    if (before && standingOf(before, mark, confirmed.get(name)?.generation) === 'older') {
+      control.log.warn({ node, disk, generation: before.generation }, 'storage.disk-is-older');
+      onOlder(node);
+    }
     if (marked || ours.includes(disk)) await confirmPart(db, { name, node, generation: mark.generation });
     else misfits.push({ disk, standing: before ? standingOf(before, mark, confirmed.get(name)?.generation) : 'unknown' });
   }

@@ -3,7 +3,8 @@ import { inTransaction, rows } from '../../../base/database.ts';
 import { chooseSurplus } from '../../core/surplus.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
-import { findRandomChunk, keepReplicas, type RandomRow } from '../random/random-replicas.ts';
+import { keepReplicas, repairReplicas } from '../random/random-replicas.ts';
+import { findRandomChunk } from '../random/random-rows.ts';
 import { believed, isUseless, judgeReplica } from '../replicas/judge-replica.ts';
 import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
@@ -22,7 +23,8 @@ interface Replicas {
  */
 export async function trimChunk(control: ControlContext, chunk: string): Promise<number> {
   const random = await findRandomChunk(control.db, chunk);
-  if (random) return trimRandomChunk(control, random);
+  // If a writer has opened the file meanwhile, it manages the replicas.
+  if (random) return random.open ? 0 : trimRandomChunk(control, chunk);
   const [found] = await rows<Replicas>(control.db, replicasOf(chunk));
   if (!found) return 0;
   const there = await believed(control, chunk, found.nodes);
@@ -47,23 +49,17 @@ export async function trimChunk(control: ControlContext, chunk: string): Promise
   return gone ? surplus.length : 0;
 }
 
-/**
- * The removed replicas keep the old version of the chunk and are never read again. If a writer has opened the file meanwhile, it manages the
- * replicas.
- */
-async function trimRandomChunk(control: ControlContext, row: RandomRow): Promise<number> {
-  const { chunk, version, nodes, epoch, open, wanted } = row;
-  const surplus = surplusOf(control, row);
+/** Only current replicas stand for the surplus ones. */
+async function trimRandomChunk(control: ControlContext, chunk: string): Promise<number> {
+  const { row, current } = await repairReplicas(control, chunk);
+  const { version, nodes, epoch, open, wanted } = row;
+  const there = current.map(({ node }) => node);
+  const surplus = surplusOf(control, { wanted, nodes: there });
+  const staying = there.filter((node) => !surplus.includes(node));
+  if (open || surplus.length === 0 || !(await isOneWhole(control, { ...row, nodes: staying }))) return 0;
   const survivors = nodes.filter((node) => !surplus.includes(node));
-  if (open || surplus.length === 0 || !(await isOneWhole(control, { ...row, nodes: survivors }))) return 0;
-  await keepReplicas(control, {
-    chunk,
-    version,
-    survivors,
-    epoch,
-    leastReplicas: 1,
-    why: { kind: 'replicaOver', cause: `only ${wanted} are wanted` },
-  });
+  const why = { kind: 'replicaOver', cause: `only ${wanted} are wanted` } as const;
+  await keepReplicas(control, { chunk, version, survivors, epoch, leastReplicas: wanted, why });
   return surplus.length;
 }
 

@@ -1,12 +1,13 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
-import { type FoundChunk, planRecovery, planWithLosses, type RecoveredChunk } from '../../core/recovery.ts';
+import { type FoundChunk, mustAwaitServers, planRecovery, planWithLosses, type RecoveredChunk } from '../../core/recovery.ts';
 import type { ChunkState } from '../../core/states.ts';
 import { discardChunks, NODES } from '../chunks/chunks.ts';
 import { noteDamaged } from '../chunks/damaged-chunks.ts';
 import { freezeChunk, sealAt } from '../chunks/freeze-chunk.ts';
 import type { MasterContext } from '../context.ts';
+import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 import { quotaRefusal } from '../tree/quotas.ts';
 import { closeFile, recordChunks } from './close-file.ts';
 import {
@@ -41,6 +42,8 @@ const CLAIM_MS = 20_000;
 interface Found {
   chunks: FoundChunk[];
   complete: boolean;
+  /** Open chunks with data of which fewer than `minReplicas` have answered, while another server may still come back. */
+  short: string[];
 }
 
 export async function recoverFile(
@@ -71,7 +74,7 @@ function asRecorded(chunk: FoundChunk): FoundChunk {
 async function end(context: MasterContext, claimed: ClaimedFile, found: Found): Promise<RecoveryOutcome> {
   const file = claimed.id;
   const { plan, lost } = found.complete ? planWithLosses(found.chunks) : { plan: planRecovery(found.chunks), lost: [] };
-  if (plan.kind === 'missing') {
+  if (plan.kind === 'missing' || found.short.length > 0) {
     await unclaim(context, claimed);
     return 'missing';
   }
@@ -98,16 +101,21 @@ async function freezeAll(context: MasterContext, file: ClaimedFile): Promise<Fou
     sql`
       select c.id as chunk, c."offset", c.state, c.length, ${NODES} as nodes from pangu.chunks c where c.file = ${file.id} order by c."offset", c.index`,
   );
+  const dead = await stillDeadNodes(context);
+  const short: string[] = [];
   let complete = true;
   const found = await Promise.all(
     chunks.map(async ({ nodes, ...chunk }): Promise<FoundChunk> => {
       if (chunk.state === 'sealed') return { ...chunk, replicas: [] };
       const frozen = await freezeChunk(context, chunk.chunk, nodes);
       if (frozen.silent.length > 0) complete = false;
+      const count = frozen.replicas.filter(({ length }) => length >= chunk.length).length;
+      if (chunk.length > 0 && mustAwaitServers({ count, minReplicas: file.minReplicas, silent: frozen.silent, dead }))
+        short.push(chunk.chunk);
       return { ...chunk, replicas: frozen.replicas };
     }),
   );
-  return { chunks: found, complete };
+  return { chunks: found, complete, short };
 }
 
 /** Replicas that cannot be truncated no longer count. */

@@ -28,6 +28,7 @@ export interface ClaimedFile {
   epoch: number;
   chunkBytes: number;
   size: number;
+  minReplicas: number;
 }
 
 /**
@@ -58,7 +59,7 @@ export function claimFile(
     await tx.execute(sql`
       update pangu.inodes set epoch = epoch + 1, writer = ${NO_WRITER}, recovery_until = now() + make_interval(secs => ${claimMs / 1000})
       where id = ${file}`);
-    return { id: file, epoch: inode.epoch + 1, chunkBytes: inode.chunkBytes, size: inode.size };
+    return { id: file, epoch: inode.epoch + 1, chunkBytes: inode.chunkBytes, size: inode.size, minReplicas: inode.minReplicas };
   });
 }
 

@@ -33,7 +33,7 @@ import { IS_REACHABLE } from '../tree/tree.ts';
  */
 export interface OpenLogChunk {
   readonly file: Inode;
-  /** `length`: that of the first batch, once it is acknowledged. `lengthMax`: the maximum length because of a quota; null if there is none. */
+  /** `length`: what the primary has reported as acknowledged. `lengthMax`: the maximum length because of a quota; null if there is none. */
   readonly chunk: { id: string; index: number; offset: number; length: number; primary: string; nodes: string[]; lengthMax: number | null };
 }
 

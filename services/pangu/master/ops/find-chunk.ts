@@ -13,6 +13,7 @@ interface Found {
   state: ChunkState | null;
   length: number | null;
   version: number;
+  stamp: number;
   nodes: string[];
   /** Nodes that have yet to delete their file of the chunk. */
   leftOn: string[];
@@ -23,6 +24,7 @@ interface ReadableChunk {
   kind?: FileKind;
   length?: number;
   version: number;
+  stamp: number;
   replicas: Replica[];
   ticket?: string;
 }
@@ -31,7 +33,7 @@ export async function findChunk(context: MasterContext, { chunk }: { chunk: stri
   const seen = await look(context, chunk);
   const acknowledgedLength = await endOfOpenLog(context, chunk, seen);
   // This request may have ended the log's open chunk.
-  const { kind, length, version, nodes, leftOn } = acknowledgedLength === 'ended' ? await look(context, chunk) : seen;
+  const { kind, length, version, stamp, nodes, leftOn } = acknowledgedLength === 'ended' ? await look(context, chunk) : seen;
   // For a random file that still exists, these other replicas have missed writes.
   const readable = kind === 'random' ? nodes : [...nodes, ...leftOn];
   if (readable.length === 0) throw new PanguError('ENOENT', `no server has any data of chunk ${chunk}`, { details: { chunk } });
@@ -40,12 +42,13 @@ export async function findChunk(context: MasterContext, { chunk }: { chunk: stri
     ...(kind === null ? {} : { kind }),
     ...(length === null ? {} : { length: typeof acknowledgedLength === 'number' ? acknowledgedLength : length }),
     version,
+    stamp,
     replicas: readable.map((node) => toReplica(context, node)),
   };
 }
 
 /**
- * Masters only know the first records of a log's open chunk; its primary knows the rest. Returns undefined if it is not such a chunk, or has no
+ * Masters learn the length of a log's open chunk late; its primary knows it. Returns undefined if it is not such a chunk, or has no
  * records yet.
  */
 async function endOfOpenLog(context: MasterContext, chunk: string, seen: Found): Promise<number | 'ended' | undefined> {
@@ -59,7 +62,7 @@ async function look({ db }: MasterContext, chunk: string): Promise<Found> {
   const [found] = await rows<Found>(
     db,
     sql`
-      select c.file, i.kind, c.state, c.length, coalesce(c.version, 0) as version,
+      select c.file, i.kind, c.state, c.length, coalesce(c.version, 0) as version, coalesce(c.stamp, 0) as stamp,
         (select coalesce(json_agg(r.node), '[]') from pangu.replicas r where r.chunk = wanted.id) as nodes,
         (select coalesce(json_agg(g.node), '[]') from pangu.garbage g where g.chunk = wanted.id) as "leftOn"
       from (select ${chunk}::text as id) wanted left join pangu.chunks c on c.id = wanted.id left join pangu.inodes i on i.id = c.file`,

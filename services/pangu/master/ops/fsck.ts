@@ -8,6 +8,7 @@ import type { FsckPage, FsckProblem } from '../../healing-contract.ts';
 import { NODES, SETTLED } from '../chunks/chunks.ts';
 import { isDamaged } from '../chunks/damaged-chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
+import { findDivergent } from '../random/find-divergent.ts';
 import { deadNodes } from '../replicas/dead-nodes.ts';
 import { type InspectedChunk, type Inspection, inspectReplicas } from '../replicas/inspect-replicas.ts';
 import { judgeReplica } from '../replicas/judge-replica.ts';
@@ -67,7 +68,7 @@ export async function fsckChunks(context: MasterContext, request: Request<'fsckC
     db,
     sql`
       with page as (
-        select c.id, case when ${SETTLED} then 'sealed' else c.state end as state, c.length, i.replicas as wanted, i.id as file, i.kind = 'random' as random, i.chunk_bytes as "capacityBytes"
+        select c.id, case when ${SETTLED} then 'sealed' else c.state end as state, c.length, i.replicas as wanted, i.id as file, i.kind = 'random' as random, i.chunk_bytes as "capacityBytes", c.stamp
         from pangu.chunks c join pangu.inodes i on i.id = c.file
         where i.deleted_at is null and c.id > ${after} and ${await below(context, path)} order by c.id limit ${limit + 1}
       )
@@ -79,6 +80,7 @@ export async function fsckChunks(context: MasterContext, request: Request<'fsckC
   if (verify) page = page.slice(0, verifiedAtOnce(page));
   const inspection = await inspectReplicas(context, page, silent);
   const verifiedBytes = verify ? await readReplicas(context, page, inspection.reports) : 0;
+  if (verify) await compareReplicas(context, page, inspection.reports);
   await dropStaleProblems(context, page, inspection.reports);
 
   const dead = await deadNodes(db);
@@ -191,6 +193,26 @@ async function readReplicas(
     },
   );
   return bytes;
+}
+
+/** Sealed chunks never change, so their checksums are enough. Replicas of a `random` file can each be intact, and differ. */
+async function compareReplicas(
+  context: MasterContext,
+  page: readonly ChunkRow[],
+  reports: ReadonlyMap<string, ReplicaReport[]>,
+): Promise<void> {
+  await inParallel(
+    page.filter(({ random, state }) => random && state === 'sealed'),
+    VERIFY_AT_ONCE,
+    () => true,
+    async ({ id }) => {
+      const divergent = await findDivergent(context, id);
+      for (const report of reports.get(id)!) {
+        const others = divergent.get(report.node)?.join(', ');
+        if (others) report.problem ??= { kind: 'bad', detail: `the replica on ${report.node} has other bytes than that on ${others}` };
+      }
+    },
+  );
 }
 
 const PROBLEMS = { missing: 'missing', bad: 'bad', out: 'bad', unknown: 'unverified' } as const;

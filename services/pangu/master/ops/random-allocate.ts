@@ -8,7 +8,8 @@ import type { RandomPlace } from '../../random-contract.ts';
 import { discardChunks, discardReplicas, placeChunk } from '../chunks/chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { assertEpoch, removed } from '../files/lease.ts';
-import { findRandomChunk, placeOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-replicas.ts';
+import { assertQuorum } from '../random/quorum.ts';
+import { findRandomChunk, placeOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-rows.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { someLimitBytes } from '../tree/quotas.ts';
 import { reserve } from '../tree/reserve.ts';
@@ -75,6 +76,7 @@ function findOrPlace(context: MasterContext, request: Request<'randomAllocate'>,
       sql`select ${RANDOM_COLUMNS} from pangu.chunks c join pangu.inodes i on i.id = c.file where c.file = ${file} and c.index = ${index}`,
     );
     if (there) return there;
+    if (request.quorum) await assertQuorum(tx, context.chunkServers);
     const { chunk, nodes } = placeChunk(context, { ...inode, preferNode, exclude });
     await tx.execute(sql`
       insert into pangu.chunks (id, file, index, "offset", version) values (${chunk}, ${file}, ${index}, ${index * inode.chunkBytes}, ${FIRST_VERSION})`);

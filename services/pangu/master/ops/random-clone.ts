@@ -118,7 +118,8 @@ async function checkTarget(tx: Queryable, to: string, parents: boolean): Promise
 async function insertClone(tx: Queryable, source: Inode, clone: string, owner: string): Promise<ClonedChunk[]> {
   const found = await rows<Omit<ClonedChunk, 'chunk'> & { index: number; offset: number }>(
     tx,
-    sql`select c.id as "from", c.index, c."offset", c.version, ${NODES} as nodes from pangu.chunks c where c.file = ${source.id} and c.length > 0`,
+    sql`select c.id as "from", c.index, c."offset", c.version, c.stamp, ${NODES} as nodes
+      from pangu.chunks c where c.file = ${source.id} and c.length > 0`,
   );
   const chunks = found.map((row) => ({ ...row, chunk: newId('c') }));
   await tx.execute(sql`
@@ -127,9 +128,10 @@ async function insertClone(tx: Queryable, source: Inode, clone: string, owner: s
       ${owner}, 1, ${KEEP_UNTIL})`);
   await tx.execute(sql`
     with asked as materialized (
-      select * from jsonb_to_recordset(${JSON.stringify(chunks)}::jsonb) as asked (chunk text, index int, "offset" bigint, nodes jsonb)
+      select * from jsonb_to_recordset(${JSON.stringify(chunks)}::jsonb) as asked (chunk text, index int, "offset" bigint, stamp bigint, nodes jsonb)
     ), chunk as (
-      insert into pangu.chunks (id, file, index, "offset", version) select chunk, ${clone}, index, "offset", ${FIRST_VERSION} from asked
+      insert into pangu.chunks (id, file, index, "offset", version, stamp)
+      select chunk, ${clone}, index, "offset", ${FIRST_VERSION}, stamp from asked
     )
     insert into pangu.replicas (chunk, node) select chunk, node from asked cross join jsonb_array_elements_text(nodes) node`);
   return chunks;

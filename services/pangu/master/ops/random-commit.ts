@@ -2,6 +2,7 @@ import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { assertEpoch, removed } from '../files/lease.ts';
+import { recordStamps } from '../random/random-rows.ts';
 import { INODE_COLUMNS, type Inode, statOf } from '../tree/inodes.ts';
 import { ACKNOWLEDGED } from '../tree/quotas.ts';
 import { makeRoomAtTarget } from './commit.ts';
@@ -12,7 +13,10 @@ const LENGTH_MAX = sql.raw(`
   ) then greatest(i.size, i.reserved) end`);
 
 /** Writes can only make a file longer; only `randomTruncate` makes it shorter. So a delayed call changes nothing. */
-export async function randomCommit({ db }: MasterContext, { file, epoch, size, close, grow = false }: Request<'randomCommit'>) {
+export async function randomCommit(
+  { db }: MasterContext,
+  { file, epoch, size, close, grow = false, stamps = [] }: Request<'randomCommit'>,
+) {
   return inTransaction(db, async (tx) => {
     const [inode] = await rows<Inode>(
       tx,
@@ -21,6 +25,7 @@ export async function randomCommit({ db }: MasterContext, { file, epoch, size, c
     if (!inode || inode.deleted) throw removed(file);
     assertEpoch(inode, epoch);
     if (inode.state === 'closed') return statOf(inode);
+    await recordStamps(tx, file, stamps);
     const place = close && inode.target ? await makeRoomAtTarget(tx, inode.target) : undefined;
     const moved = place ? sql`, parent = ${place.parent}, name = ${place.name}, target = null` : sql``;
     const closed = close ? sql`, state = 'closed', writer = null, reserved = null` : sql``;

@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import type { MasterContext } from '../context.ts';
-import { placeOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-replicas.ts';
+import { placeOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-rows.ts';
 
 /** Reads size and locations in one statement, so that they are consistent. */
 export async function randomLocate(context: MasterContext, { file, indexes }: { file: string; indexes: number[] }) {

@@ -3,20 +3,21 @@ import { rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import { RANDOM_INDEXES_MAX, type RandomPlace } from '../../random-contract.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
+import { assertQuorum } from '../random/quorum.ts';
 import { beginRandomCopy, countRandomCopy } from '../random/random-copy.ts';
-import { findRandomChunk, keepReplicas, placeOf } from '../random/random-replicas.ts';
+import { keepReplicas } from '../random/random-replicas.ts';
+import { findRandomChunk, placeOf, type RandomRow, withStamp } from '../random/random-rows.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 
-export async function randomMend(context: MasterContext, { file, target, ...wish }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
-  const row = await findRandomChunk(context.db, wish.chunk);
-  if (row?.file !== file) throw new PanguError('ENOENT', 'the chunk does not belong to this file, or was removed');
+export async function randomMend(context: MasterContext, { target, ...wish }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
+  const row = withStamp(await chunkOfFile(context, wish), wish.stamp);
   // A replica on a draining server is removed when the new one is valid.
   const from = row.nodes.length >= row.wanted ? row.nodes.find((node) => context.chunkServers.get(node)?.draining) : undefined;
   if (target === undefined) {
     const begun = await beginRandomCopy(context, row, { from });
     return begun.outcome === 'begun' ? { target: begun.node } : {};
   }
-  const counted = await countRandomCopy(context, { ...row, version: wish.version }, target, { epoch: wish.epoch, from });
+  const counted = await countRandomCopy(context, row, target, { epoch: wish.epoch, from });
   return counted ? { place: placeOf(context, counted) } : {};
 }
 
@@ -42,8 +43,18 @@ export async function randomShort(context: MasterContext, { file }: { file: stri
   return { indexes: short.map(({ index }) => index) };
 }
 
-export async function bumpVersion(context: MasterContext, { file, ...wish }: Request<'bumpVersion'>): Promise<RandomPlace> {
-  const row = await findRandomChunk(context.db, wish.chunk);
+export async function bumpVersion(context: MasterContext, wish: Request<'bumpVersion'>): Promise<RandomPlace> {
+  await chunkOfFile(context, wish);
+  if (wish.quorum) await assertQuorum(context.db, context.chunkServers);
+  let kept = await keepReplicas(context, wish);
+  // The writer's next write would miss the replicas that did not get the version.
+  while (kept.current.length < kept.row.nodes.length)
+    kept = await keepReplicas(context, { ...wish, version: kept.row.version, survivors: kept.current.map(({ node }) => node) });
+  return placeOf(context, kept.row);
+}
+
+async function chunkOfFile({ db }: MasterContext, { file, chunk }: { file: string; chunk: string }): Promise<RandomRow> {
+  const row = await findRandomChunk(db, chunk);
   if (row?.file !== file) throw new PanguError('ENOENT', 'the chunk does not belong to this file, or was removed');
-  return placeOf(context, await keepReplicas(context, wish));
+  return row;
 }

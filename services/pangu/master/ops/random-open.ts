@@ -11,7 +11,7 @@ export function randomOpen(context: MasterContext, request: { requestId: string;
         throw new PanguError('EBADF', `${request.path} is of kind ${kind}; only random files can be written at any offset`);
     },
     recover: recoverRandomFile,
-    missing: 'a chunk has no replica on a running server',
+    missing: 'a chunk has no replica on a running server, or fewer than its minReplicas; feitian fs fsck names it',
     opened: async (_tx, { id, size, chunkBytes, minReplicas }, epoch) => ({ file: id, epoch, size, chunkBytes, minReplicas }),
   });
 }

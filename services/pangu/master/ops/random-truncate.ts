@@ -5,7 +5,7 @@ import { discardChunks, NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertEpoch, removed } from '../files/lease.ts';
 import { REQUEST_KEEP_MS } from '../once.ts';
-import { placesForgotten, retire } from '../random/random-replicas.ts';
+import { placesForgotten, retire } from '../random/retire.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 
 interface Held {
@@ -78,7 +78,7 @@ export async function randomCutDone({ db }: MasterContext, { file, epoch, length
   return {};
 }
 
-async function lockFile(tx: Queryable, file: string): Promise<Inode> {
+export async function lockFile(tx: Queryable, file: string): Promise<Inode> {
   const [inode] = await rows<Inode>(
     tx,
     sql`select ${INODE_COLUMNS} from pangu.inodes i where i.id = ${file} and i.kind = 'random' for update`,

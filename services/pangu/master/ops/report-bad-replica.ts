@@ -5,7 +5,8 @@ import { discardReplicas } from '../chunks/chunks.ts';
 import { noteDamaged, noteWhole } from '../chunks/damaged-chunks.ts';
 import type { MasterContext } from '../context.ts';
 import { endOpenLogs } from '../logs/end-open-logs.ts';
-import { dropRandomReplica, findRandomChunk, tellVersion } from '../random/random-replicas.ts';
+import { dropReplicas, repairReplicas } from '../random/random-replicas.ts';
+import { findRandomChunk } from '../random/random-rows.ts';
 import { isUseless, judgeReplica, VERIFY_TIMEOUT_MS } from '../replicas/judge-replica.ts';
 
 /**
@@ -21,18 +22,18 @@ export async function reportBadReplica(context: MasterContext, { chunk, node, re
     sql`select r.node, c.length from pangu.chunks c join pangu.replicas r on r.chunk = c.id where c.id = ${chunk}`,
   );
   if (!found.some((replica) => replica.node === node)) return { dropped: false };
-  const random = await findRandomChunk(db, chunk);
-  if (random) await tellVersion(context, random);
+  const random = (await findRandomChunk(db, chunk)) && (await repairReplicas(context, chunk));
+  const stamp = random?.row.stamp;
   const { length } = found[0]!;
-  if (!isUseless(await judgeReplica(context, chunk, node, length))) return { dropped: false };
+  if (!isUseless(await judgeReplica(context, chunk, node, length, stamp))) return { dropped: false };
   let known = true;
   for (const other of found) {
     if (other.node === node) continue;
-    const verdict = await judgeReplica(context, chunk, other.node, length);
+    const verdict = await judgeReplica(context, chunk, other.node, length, stamp);
     known &&= verdict.kind !== 'unknown';
     if (verdict.kind !== 'good') continue;
     await noteWhole(db, chunk);
-    if (await dropRandomReplica(context, chunk, node, reason)) return { dropped: true };
+    if (random) return { dropped: await dropReplicas(context, random, [node], { kind: 'replicaBad', cause: reason }) };
     const dropped = await inTransaction(db, async (tx) => {
       // Lock the chunk, so that two reports that each rely on the other's replica cannot both succeed.
       await tx.execute(sql`select id from pangu.chunks where id = ${chunk} for update`);

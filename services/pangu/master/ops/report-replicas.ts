@@ -1,10 +1,13 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
+import type { LedgerKind } from '../../core/ledger.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 import { healingMetrics } from '../control/healing-metrics.ts';
 import { endOpenLogs } from '../logs/end-open-logs.ts';
+import { dropReplicas, repairReplicas } from '../random/random-replicas.ts';
+import { findRandomChunk } from '../random/random-rows.ts';
 import { believed, judgeReplica } from '../replicas/judge-replica.ts';
 import { reportBadReplica } from './report-bad-replica.ts';
 
@@ -34,6 +37,20 @@ export async function reportReplicas(context: MasterContext, { node, lost, bad }
 /** @returns whether a row was deleted */
 export async function dropLost(context: MasterContext, chunk: string, node: string): Promise<boolean> {
   if (!['missing', 'out'].includes((await judgeReplica(context, chunk, node, 0)).kind)) return false;
+  const why = { kind: 'replicaLost', cause: `its file is no longer on ${node}` } as const;
+  const dropped = (await findRandomChunk(context.db, chunk))
+    ? await dropReplicas(context, await repairReplicas(context, chunk), [node], why)
+    : await dropIfAnotherExists(context, chunk, node, why);
+  if (dropped) healingMetrics.replicasLost.inc();
+  return dropped;
+}
+
+async function dropIfAnotherExists(
+  context: MasterContext,
+  chunk: string,
+  node: string,
+  why: { kind: LedgerKind; cause: string },
+): Promise<boolean> {
   await endOpenLogs(context, sql`c.id = ${chunk}`, `its replica on ${node} is lost`);
   const nodes = await rows<{ node: string }>(context.db, sql`select node from pangu.replicas where chunk = ${chunk} and node <> ${node}`);
   const found = await believed(
@@ -41,7 +58,7 @@ export async function dropLost(context: MasterContext, chunk: string, node: stri
     chunk,
     nodes.map((other) => other.node),
   );
-  const dropped = await inTransaction(context.db, async (tx) => {
+  return inTransaction(context.db, async (tx) => {
     await tx.execute(sql`select id from pangu.chunks where id = ${chunk} for update`);
     const left = await rows<{ node: string }>(tx, sql`select node from pangu.replicas where chunk = ${chunk}`);
     if (!left.some((replica) => replica.node === node)) return false;
@@ -49,9 +66,7 @@ export async function dropLost(context: MasterContext, chunk: string, node: stri
       context.log.error({ chunk, node }, 'replica.lost.last-one');
       return false;
     }
-    await discardReplicas(tx, [{ chunk, node }], { kind: 'replicaLost', cause: `its file is no longer on ${node}` });
+    await discardReplicas(tx, [{ chunk, node }], why);
     return true;
   });
-  if (dropped) healingMetrics.replicasLost.inc();
-  return dropped;
 }

@@ -10,11 +10,12 @@ const PROBE_TIMEOUT_MS = 2_000;
 /** Enough for a checkpoint of the whole journal, and some syncs for each chunk. */
 const CLONE_TIMEOUT_MS = 30_000;
 
-/** A chunk of a clone, and the chunk of the source with its version and nodes. */
+/** A chunk of a clone, and the chunk of the source with its version, stamp and nodes. */
 export interface ClonedChunk {
   chunk: string;
   from: string;
   version: number;
+  stamp: number;
   nodes: string[];
 }
 
@@ -66,7 +67,9 @@ async function probe(context: MasterContext, node: string): Promise<string | und
 /** A server that has failed once is not asked again. @returns the reason for each chunk that was not cloned */
 async function cloneOn(context: MasterContext, node: string, cloning: Cloning, refusal: string | undefined): Promise<Map<string, string>> {
   const failures = new Map<string, string>();
-  const held = cloning.chunks.filter(({ nodes }) => nodes.includes(node)).map(({ chunk, from, version }) => ({ chunk, from, version }));
+  const held = cloning.chunks
+    .filter(({ nodes }) => nodes.includes(node))
+    .map(({ chunk, from, version, stamp }) => ({ chunk, from, version, stampMin: stamp }));
   let serverFailure = refusal;
   for await (const chunks of inBatches(held, RANDOM_CLONES_MAX)) {
     if (serverFailure === undefined) {

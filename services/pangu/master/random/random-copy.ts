@@ -1,34 +1,37 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
-import { messageOf } from '../../../base/errors.ts';
+import { messageOf, unless } from '../../../base/errors.ts';
 import { quantity } from '../../../base/units.ts';
 import { placeReplicas } from '../../core/placement.ts';
+import { type ReplicaState, sourcesOf } from '../../core/random-replicas.ts';
 import type { CopyOutcome } from '../../master-contract.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
-import { askVersion, findRandomChunk, keepReplicas, type RandomRow, retire, tellVersion } from './random-replicas.ts';
+import { keepReplicas, repairReplicas } from './random-replicas.ts';
+import { findRandomChunk, type RandomRow } from './random-rows.ts';
+import { probeReplicas, pullReplica, tellVersion } from './replica-calls.ts';
+import { retire } from './retire.ts';
 
 /**
  * Creates one more replica of a chunk of a `random` file, or replaces one. A sealed chunk can be copied at any time (copy-replica.ts), but this
  * one may be written meanwhile. So there are two steps:
  *
  *   begin   a row in `copies` names the new replica. It fetches the current content (`randomPull`), with version 0, which nobody reads or writes
- *   count   it fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if neither
- *   version nor
- *           writer has changed, the version increases and the new replica becomes valid. Nobody may write between these: for an open file, only
- *           its
- *           writer requests this and suspends its writes; for a closed one, the transaction detects whether it was opened
+ *   count   it fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if
+ *           neither version nor writer has changed, the version increases and the new replica becomes valid. Nobody may write between these: for an
+ *           open file, only its writer requests this and suspends its writes; for a closed one, the transaction detects whether it was opened
  */
-const PULL_TIMEOUT_MS = 120_000;
+
 /**
  * A copy expires after this time if nobody renews it, because its writer or the master has failed. Until then, the target's file is not treated
  * as garbage.
  */
 const COPY_MS = 30_000;
 
-type Begun = { outcome: 'begun'; node: string } | CopyOutcome;
+/** `row`: the chunk after its replicas were aligned. */
+type Begun = { outcome: 'begun'; node: string; row: RandomRow } | CopyOutcome;
 
 /** `from`: this replica will be removed, so a new one is created even if there are enough. */
 export async function beginRandomCopy(
@@ -41,11 +44,12 @@ export async function beginRandomCopy(
   const target = await reserve(context, row, from, to);
   if (typeof target !== 'string') return target;
   // A replica that does not know the current version would refuse to be read.
-  await tellVersion(context, row);
-  const failed = await holding(context, row.chunk, target, () => pull(context, row, target));
-  if (failed === undefined) return { outcome: 'begun', node: target };
+  const aligned = await repairReplicas(context, row.chunk, row.stamp);
+  const sources = aligned.current.map(({ node }) => node);
+  const pulled = await holding(context, row.chunk, target, () => pullReplica(context, aligned.row, { node: target }, sources));
+  if (!('failure' in pulled)) return { outcome: 'begun', node: target, row: aligned.row };
   await inTransaction(context.db, (tx) => giveUp(tx, row.chunk, target));
-  return { outcome: 'failed', reason: failed };
+  return { outcome: 'failed', reason: pulled.failure };
 }
 
 /** @returns the updated row; undefined if something changed meanwhile, and the copy is garbage */
@@ -55,18 +59,22 @@ export async function countRandomCopy(
   target: string,
   { epoch, from }: { epoch: number; from?: string },
 ): Promise<RandomRow | undefined> {
-  const made = await holding(context, row.chunk, target, () => tryToCount(context, row, target, { epoch, from }));
+  const { states } = await probeReplicas(context, row);
+  const sources = sourcesOf(states, row).filter(({ version }) => version === row.version);
+  const made = await holding(context, row.chunk, target, () => tryToCount(context, row, target, { epoch, from, sources }));
   if (!made) {
     await inTransaction(context.db, (tx) => giveUp(tx, row.chunk, target));
     return undefined;
   }
-  const [untold] = await Promise.all([tellVersion(context, made), from === undefined ? undefined : retire(context, row.chunk, [from])]);
+  const current = [...sources.filter(({ node }) => node !== from), { node: target }];
+  await Promise.all([tellVersion(context, made, current), from === undefined ? undefined : retire(context, row.chunk, [from])]);
   context.log.info({ chunk: row.chunk, node: target, from, version: made.version }, 'random.replica.made');
-  if (untold.length === 0) return made;
-  // A replica whose server did not get the new version, because it is down or dead, has an old version now. Rows only name replicas with the current
-  // one.
-  const survivors = made.nodes.filter((node) => !untold.includes(node));
-  return keepReplicas(context, { chunk: made.chunk, version: made.version, survivors, epoch, leastReplicas: 1 });
+  // Nobody else removes the rows of an open file, so a dead node could never be drained.
+  const survivors = await counted(context, made);
+  if (survivors.length === made.nodes.length || survivors.length < made.wanted) return made;
+  const why = { kind: 'replicaLeft', cause: 'its node is dead, and it was replaced' } as const;
+  const wish = { chunk: made.chunk, version: made.version, survivors, epoch, leastReplicas: made.wanted, why };
+  return (await keepReplicas(context, wish).catch(unless('EIO')))?.row ?? made;
 }
 
 /** Nodes whose replicas count, because they are not dead. */
@@ -79,12 +87,15 @@ async function tryToCount(
   context: MasterContext,
   row: RandomRow,
   target: string,
-  { epoch, from }: { epoch: number; from?: string },
+  { epoch, from, sources }: { epoch: number; from?: string; sources: readonly ReplicaState[] },
 ): Promise<RandomRow | undefined> {
-  if ((await pull(context, row, target)) !== undefined) return undefined;
-  const reference = await firstState(context, row);
-  const made = await askVersion(context, target, { chunk: row.chunk, version: 0 });
-  if (!reference || made?.digest !== reference.digest) return undefined;
+  const pulled = await pullReplica(
+    context,
+    row,
+    { node: target },
+    sources.map(({ node }) => node),
+  );
+  if ('failure' in pulled || pulled.digest !== sources.find(({ node }) => node === pulled.source)?.digest) return undefined;
   return inTransaction(context.db, async (tx) => {
     await tx.execute(sql`select id from pangu.inodes where id = ${row.file} for share`);
     await tx.execute(sql`select id from pangu.chunks where id = ${row.chunk} for update`);
@@ -120,13 +131,15 @@ export async function copyRandomReplica(
     if (staying.length >= row.wanted) {
       const survivors = row.nodes.filter((node) => node !== from);
       const why = { kind: 'replicaLeft', cause: quantity(staying.length, 'other exists', 'others exist') } as const;
-      await keepReplicas(context, { chunk, version: row.version, survivors, epoch: row.epoch, leastReplicas: 1, why });
-      return { outcome: 'done' };
+      const wish = { chunk, version: row.version, survivors, epoch: row.epoch, leastReplicas: row.wanted, why };
+      // If one of the others is stale or does not answer, this replica is copied after all.
+      const kept = await keepReplicas(context, wish).catch(unless('EIO'));
+      if (kept && !kept.row.nodes.includes(from)) return { outcome: 'done' };
     }
   }
   const begun = await beginRandomCopy(context, row, options);
   if (begun.outcome !== 'begun') return begun;
-  const made = await countRandomCopy(context, row, begun.node, { epoch: row.epoch, from });
+  const made = await countRandomCopy(context, { ...begun.row, open: false }, begun.node, { epoch: row.epoch, from });
   if (!made) return { outcome: 'failed', reason: `chunk ${chunk} was written while it was being copied` };
   return { outcome: 'done', node: begun.node, bytes: row.chunkBytes };
 }
@@ -171,36 +184,6 @@ async function holding<T>({ db, log }: MasterContext, chunk: string, node: strin
   } finally {
     clearInterval(renewing);
   }
-}
-
-/** @returns why it failed, if it did */
-async function pull(context: MasterContext, { chunk, version, nodes, chunkBytes }: RandomRow, target: string): Promise<string | undefined> {
-  const { chunkServers, chunkServerAt, log } = context;
-  let reason = `no replica of chunk ${chunk} is on a running server`;
-  for (const node of nodes) {
-    const [server, source] = [chunkServers.get(target), chunkServers.get(node)];
-    if (!server || !source) continue;
-    try {
-      const from = { node, address: source.address };
-      await chunkServerAt(server.address).randomPull(
-        { node: target, chunk, version, capacityBytes: chunkBytes, from },
-        { timeoutMs: PULL_TIMEOUT_MS },
-      );
-      return undefined;
-    } catch (error) {
-      reason = messageOf(error);
-      log.warn({ chunk, from: node, to: target, error: reason }, 'random.copy.failed');
-    }
-  }
-  return reason;
-}
-
-async function firstState(context: MasterContext, row: RandomRow) {
-  for (const node of row.nodes) {
-    const state = await askVersion(context, node, row);
-    if (state) return state;
-  }
-  return undefined;
 }
 
 /** The file of a cancelled copy is garbage, unless it has become a replica. */

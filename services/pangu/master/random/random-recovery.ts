@@ -3,8 +3,10 @@ import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
+import { latestOf, type ReplicaState } from '../../core/random-replicas.ts';
+import { mustAwaitServers } from '../../core/recovery.ts';
 import { RANDOM_RETURN_MS } from '../../random-contract.ts';
-import { discardChunks, NODES } from '../chunks/chunks.ts';
+import { discardChunks } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 import {
   type ClaimedFile,
@@ -15,9 +17,11 @@ import {
   type SeenWith,
   unclaim,
 } from '../files/recovery-claim.ts';
-import { DEAD } from '../replicas/dead-nodes.ts';
+import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 import { ACKNOWLEDGED } from '../tree/quotas.ts';
-import { askVersion, keepReplicas } from './random-replicas.ts';
+import { type Aligned, keepReplicas } from './random-replicas.ts';
+import { RANDOM_COLUMNS, type RandomRow, recordStamps } from './random-rows.ts';
+import { probeReplicas, pullReplica } from './replica-calls.ts';
 
 /**
  * Closes a `random` file whose writer has failed. Its last writes may be on some replicas and not on others, and readers must not see both
@@ -25,30 +29,26 @@ import { askVersion, keepReplicas } from './random-replicas.ts';
  *
  *   0. wait     if some of its servers have just come back, for the others
  *   1. claim    one transaction: `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden file is
- *               removed at once. If a chunk has no replica on a registered server, nothing more is done
- *   2. fence    each chunk gets the next version on all of its servers, which then refuse late writes of the old writer, and return their `digest`
- *   3. equal    replicas can only differ in writes that were not acknowledged. The content that most of them have is kept, and the others fetch
- *               the differences. Replicas that do not answer or fail no longer count
- *   4. record   one transaction, if the epoch is unchanged: size of the file, chunks that were never created are deleted, state `closed`, no writer
+ *               removed at once. If a chunk has fewer than `minReplicas` on registered servers, nothing more is done
+ *   2. fence    each chunk gets the next version on the servers that answer, which then refuse late writes of the old writer
+ *   3. equal    the replica with the latest write is kept, and the others fetch the differences. A replica whose server is away stays in the
+ *               rows with the old version, and is made equal when it is back
+ *   4. record   one transaction, if the epoch is unchanged: size of the file, stamps, chunks that were never created are deleted, state `closed`
  *
  * Every step can be repeated. A chunk that still has to be cut (its row is shorter than a normal chunk) is cut. The file ends at the last written
  * byte, so acknowledged writes after the size that a master knew are kept.
  */
 const CLAIM_MS = 60_000;
-const PULL_TIMEOUT_MS = 60_000;
 const CUT_TIMEOUT_MS = 10_000;
 const PARALLEL_MAX = 8;
 const LOOK_MS = 250;
 
-interface Chunk {
+/** `end`: the end of the chunk's data in the file. `stamp`: what every complete replica has. */
+interface Settled {
   chunk: string;
-  index: number;
-  length: number;
-  version: number;
-  nodes: string[];
+  end: number;
+  stamp: number;
 }
-
-type State = { node: string; end: number; digest: number };
 
 export async function recoverRandomFile(
   context: MasterContext,
@@ -59,45 +59,52 @@ export async function recoverRandomFile(
   await awaitReturningServers(context, file);
   const claimed = await claimFile(context, { file, kind: 'random', was, force, claimMs: CLAIM_MS });
   if (typeof claimed === 'string') return claimed;
-  const chunks = await rows<Chunk>(
+  const chunks = await rows<RandomRow>(
     context.db,
-    sql`select c.id as chunk, c.index, c.length, c.version, ${NODES} as nodes from pangu.chunks c where c.file = ${file} order by c.index`,
+    sql`select ${RANDOM_COLUMNS} from pangu.chunks c join pangu.inodes i on i.id = c.file where c.file = ${file} order by c.index`,
   );
   const made = chunks.filter(({ length }) => length > 0);
-  if (made.some(({ nodes }) => !nodes.some((node) => context.chunkServers.get(node)))) {
-    await unclaim(context, claimed);
-    return 'missing';
-  }
-  const ends: (number | undefined)[] = [];
+  const dead = await stillDeadNodes(context);
+  const isUp = (node: string): boolean => context.chunkServers.get(node) !== undefined;
+  let isPossible = made.every((row) =>
+    isEnough(
+      row,
+      row.nodes.filter(isUp).length,
+      row.nodes.filter((node) => !isUp(node)),
+      dead,
+    ),
+  );
+  const settled: Settled[] = [];
   try {
     await inParallel(
-      made.entries(),
+      made,
       PARALLEL_MAX,
-      () => true,
-      async ([at, chunk]) => {
-        ends[at] = await settleChunk(context, claimed, chunk);
+      () => isPossible,
+      async (row) => {
+        const one = await settleChunk(context, { ...row, epoch: claimed.epoch }, dead);
+        if (one) settled.push(one);
+        else isPossible = false;
       },
     );
   } catch (error) {
     if (hasCode(error, 'ESTALE')) return 'moved'; // another recovery has taken over
     throw error;
   }
-  if (ends.some((end) => end === undefined)) {
+  if (!isPossible) {
     await unclaim(context, claimed);
     return 'missing';
   }
-  const written = made.map(({ index }, i) => (ends[i]! > 0 ? index * claimed.chunkBytes + ends[i]! : 0));
-  const outcome = await record(
-    context,
-    claimed,
-    chunks.filter(({ length }) => length === 0).map(({ chunk }) => chunk),
-    Math.max(claimed.size, ...written),
-  );
+  const unmade = chunks.filter(({ length }) => length === 0).map(({ chunk }) => chunk);
+  const outcome = await record(context, claimed, unmade, settled);
   context.log.info({ file, chunks: made.length, outcome }, 'file.recovered');
   return outcome;
 }
 
-/** Without this, the first server that is back after an outage would keep the only replicas. */
+function isEnough({ minReplicas }: RandomRow, count: number, silent: readonly string[], dead: readonly string[]): boolean {
+  return count > 0 && !mustAwaitServers({ count, minReplicas, silent, dead });
+}
+
+/** Without this, the next writer would begin with the first server that is back after an outage, and drop the replicas of the others. */
 async function awaitReturningServers(context: MasterContext, file: string): Promise<void> {
   const giveUpAtMs = performance.now() + 2 * RANDOM_RETURN_MS;
   for (;;) {
@@ -106,88 +113,85 @@ async function awaitReturningServers(context: MasterContext, file: string): Prom
       sql`
         select distinct on (r.node) r.node, c.id as chunk, c.version
         from pangu.inodes i join pangu.chunks c on c.file = i.id join pangu.replicas r on r.chunk = c.id
-        where i.id = ${file} and i.kind = 'random' and i.state = 'open' and c.length > 0 and r.node not in ${DEAD}`,
+        where i.id = ${file} and i.kind = 'random' and i.state = 'open' and c.length > 0`,
     );
     const lastReturnMs = Math.max(...holders.map(({ node }) => context.chunkServers.get(node)?.upSinceMs ?? Number.NEGATIVE_INFINITY));
     if (performance.now() >= Math.min(lastReturnMs + RANDOM_RETURN_MS, giveUpAtMs)) return;
     // A server that was killed stays registered for some seconds, so ask each.
-    const answers = await Promise.all(holders.map(({ node, ...chunk }) => askVersion(context, node, chunk)));
-    if (!answers.includes(undefined)) return;
+    const answers = await Promise.all(holders.map(({ node, ...chunk }) => probeReplicas(context, { ...chunk, nodes: [node] })));
+    if (answers.every(({ silent }) => silent.length === 0)) return;
     await delay(LOOK_MS);
   }
 }
 
-/** @returns the end of the chunk; undefined if no replica answers */
-async function settleChunk(context: MasterContext, file: ClaimedFile, chunk: Chunk): Promise<number | undefined> {
+/** @returns undefined if the chunk cannot be recovered now */
+async function settleChunk(context: MasterContext, found: RandomRow, dead: readonly string[]): Promise<Settled | undefined> {
+  const { chunk, file, index, length, chunkBytes, epoch } = found;
   try {
-    // All replicas are kept at first. Those that cannot get the new version are dropped.
-    const row = await keepReplicas(context, {
-      chunk: chunk.chunk,
-      version: chunk.version,
-      survivors: chunk.nodes,
-      epoch: file.epoch,
-      leastReplicas: 1,
-    });
-    const states = (await Promise.all(row.nodes.map((node) => askVersion(context, node, row)))).filter((state) => state !== undefined);
-    const [kept] = states.sort((a, b) => agreeing(states, b) - agreeing(states, a));
-    if (!kept) return undefined;
-    const equal = await Promise.all(
-      states.map(async (state) => state.digest === kept.digest || (await pull(context, file, row, kept, state.node))),
-    );
-    const survivors = states.filter((_, i) => equal[i]).map(({ node }) => node);
-    let { version, nodes } = row;
-    if (survivors.length < nodes.length) {
-      const wish = { chunk: chunk.chunk, version, survivors, epoch: file.epoch, leastReplicas: 1 };
-      ({ version, nodes } = await keepReplicas(context, wish));
-    }
-    if (chunk.length === file.chunkBytes) return kept.end;
-    await cut(context, { ...chunk, version, nodes });
-    return Math.min(kept.end, chunk.length);
+    const fenced = await keepReplicas(context, { chunk, version: found.version, survivors: found.nodes, epoch });
+    const { row, current, silent } = await makeAllEqual(context, fenced, epoch);
+    const kept = latestOf(current);
+    if (!kept || !isEnough(row, current.length, silent, dead)) return undefined;
+    const end = Math.min(kept.end, length);
+    const ending = { chunk, end: end > 0 ? index * chunkBytes + end : 0 };
+    if (length < chunkBytes) return { ...ending, stamp: await cut(context, row, current) };
+    // A silent replica has all acknowledged writes, but perhaps not the latest one.
+    return { ...ending, stamp: silent.length > 0 ? row.stamp : (kept.stamp ?? 0) };
   } catch (error) {
-    context.log.warn({ file: file.id, chunk: chunk.chunk, error: messageOf(error) }, 'random.not-recovered');
+    context.log.warn({ file, chunk, error: messageOf(error) }, 'random.not-recovered');
     if (hasCode(error, 'ESTALE')) throw error;
     return undefined;
   }
 }
 
-const agreeing = (states: readonly State[], { digest }: State): number => states.filter((other) => other.digest === digest).length;
-
-/** @returns whether the replica on `node` is now equal to `kept` */
-async function pull(
-  { chunkServers, chunkServerAt, log }: MasterContext,
-  file: ClaimedFile,
-  { chunk, version }: { chunk: string; version: number },
-  kept: State,
-  node: string,
-): Promise<boolean> {
-  const [server, source] = [chunkServers.get(node), chunkServers.get(kept.node)];
-  if (!server || !source) return false;
-  const from = { node: source.id, address: source.address };
-  try {
-    const request = { node, chunk, version, capacityBytes: file.chunkBytes, from };
-    const pulled = await chunkServerAt(server.address).randomPull(request, { timeoutMs: PULL_TIMEOUT_MS });
-    log.info({ chunk, node, from: kept.node, bytes: pulled.copiedBytes }, 'random.made-equal');
-    return pulled.digest === kept.digest;
-  } catch (error) {
-    log.warn({ chunk, node, error: messageOf(error) }, 'random.not-made-equal');
-    return false;
-  }
+/**
+ * Drops replicas that answer and cannot be made equal. Errors: those of `keepReplicas`, and any if a server has failed meanwhile; the next recovery
+ * then starts without it.
+ */
+async function makeAllEqual(context: MasterContext, fenced: Aligned, epoch: number): Promise<Aligned> {
+  const { row, current } = fenced;
+  const kept = latestOf(current);
+  if (!kept) return fenced;
+  const sources = current.filter((state) => isSame(state, kept)).map(({ node }) => node);
+  const others = current.filter((state) => !isSame(state, kept));
+  const pulled = await Promise.all(others.map((state) => pullReplica(context, row, state, sources)));
+  const unequal = others.filter((_, i) => 'failure' in pulled[i]!).map(({ node }) => node);
+  if (unequal.length === 0) return { ...fenced, current: current.map(({ node }) => ({ ...kept, node })) };
+  const { silent } = await probeReplicas(context, { ...row, nodes: [...sources, ...unequal] });
+  if (silent.length > 0) throw new Error(`${silent.join(', ')} failed during the recovery`);
+  const survivors = row.nodes.filter((node) => !unequal.includes(node));
+  return keepReplicas(context, { chunk: row.chunk, version: row.version, survivors, epoch });
 }
 
-/** Throws if a replica cannot be cut; the next recovery continues. */
-async function cut({ chunkServers, chunkServerAt }: MasterContext, { chunk, version, length, nodes }: Chunk): Promise<void> {
+const isSame = (a: ReplicaState, b: ReplicaState): boolean => a.digest === b.digest && (a.stamp ?? b.stamp) === (b.stamp ?? a.stamp);
+
+/**
+ * Throws if a replica cannot be cut; the next recovery continues.
+ * @returns the stamp of the cut. A silent replica lacks it, so the bytes after the end never come back
+ */
+async function cut({ chunkServers, chunkServerAt }: MasterContext, row: RandomRow, current: readonly ReplicaState[]): Promise<number> {
+  const { chunk, version, length } = row;
+  const stamp = 1 + Math.max(row.stamp, ...current.map((state) => state.stamp ?? 0));
   await Promise.all(
-    nodes.map(async (node) => {
+    current.map(async ({ node }) => {
       const server = chunkServers.get(node);
       if (!server) throw new Error(`${node} is down`);
-      await chunkServerAt(server.address).randomCut({ node, chunk, version, length, durable: true }, { timeoutMs: CUT_TIMEOUT_MS });
+      await chunkServerAt(server.address).randomCut({ node, chunk, version, stamp, length, durable: true }, { timeoutMs: CUT_TIMEOUT_MS });
     }),
   );
+  return stamp;
 }
 
-function record(context: MasterContext, file: ClaimedFile, unmade: readonly string[], size: number): Promise<RecoveryOutcome> {
+function record(
+  context: MasterContext,
+  file: ClaimedFile,
+  unmade: readonly string[],
+  settled: readonly Settled[],
+): Promise<RecoveryOutcome> {
+  const size = settled.reduce((largest, { end }) => Math.max(largest, end), file.size);
   return recordClaimed(context, file, async (tx) => {
     await discardChunks(tx, unmade);
+    await recordStamps(tx, file.id, settled);
     await tx.execute(sql`update pangu.chunks set length = ${file.chunkBytes} where file = ${file.id} and length > 0`);
     await tx.execute(sql`
       update pangu.inodes set state = 'closed', writer = null, recovery_until = null, size = ${size}, reserved = null, modified_at = now()

@@ -1,215 +1,178 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
-import { hasCode, messageOf } from '../../../base/errors.ts';
 import { quantity } from '../../../base/units.ts';
 import { PanguError } from '../../contract.ts';
 import type { LedgerKind } from '../../core/ledger.ts';
-import { RANDOM_VERSION_MAX } from '../../random-chunk-contract.ts';
-import { RANDOM_PLACE_MS, type RandomPlace } from '../../random-contract.ts';
-import { discardReplicas, NODES, toReplica } from '../chunks/chunks.ts';
-import { deleteChunksOn } from '../chunks/delete-chunks.ts';
-import { deletionHolds } from '../chunks/hold-deletions.ts';
+import { isComplete, needsNewVersion, type ReplicaState, sourcesOf } from '../../core/random-replicas.ts';
+import { discardReplicas } from '../chunks/chunks.ts';
+import { noteInLedger } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { assertEpoch } from '../files/lease.ts';
+import { findRandomChunk, type RandomRow, withStamp } from './random-rows.ts';
+import { type Probed, probeReplicas, pullReplica, tellVersion } from './replica-calls.ts';
+import { retire } from './retire.ts';
 
 /**
- * Manages which replicas of a `random` file's chunk are valid.
+ * Changes the replicas of a `random` file's chunk. core/random-replicas.ts explains the terms.
  *
- * A write is acknowledged when all replicas in the rows have it. So each of them has all acknowledged writes, and any single one is enough. A
- * replica that missed a write must never be read again. So before the writer continues without it:
+ * A write is acknowledged when all replicas in the rows have it, so any complete one is enough. A replica leaves the rows only if a write is about
+ * to miss it, if it is damaged, or if there are enough others; never just because its server is away. The steps:
  *
- *   0. a replica that stays must answer. Otherwise a good one could be given up for one that never comes back
- *   1. one transaction increases the chunk's version and deletes the row of that replica. Rows only name replicas with the current version
- *   2. the other replicas get the new version, and refuse requests with an older one, such as delayed writes
- *   3. the dropped replica is deleted from its disk, so that clients with a cached location cannot read it. If its server does not answer, this
- *      waits until no cached location is valid any more: readers ask a master again after `RANDOM_PLACE_MS`. While a backup holds deletions, the
- *      replica stays on disk with the highest possible version, so that it refuses all readers except the backup
+ *   probe    enough of the replicas that stay must answer and be complete. Otherwise a good one could be given up for one that never comes back
+ *   raise    one transaction increases the chunk's version and deletes the rows of the others
+ *   align    the complete replicas with the highest version get the new one, and refuse delayed writes. The rest are made equal to them first
+ *   retire   nobody reads the dropped replicas any more (retire.ts)
  *
- * A remaining replica may not get the new version, because this master fails or its server is down. It still has all acknowledged writes, because
- * there were none with the new version yet. It refuses requests with the new version until a master sends it that version: for the next writer,
- * for a copy, or after a reader's report.
+ * A replica may not get the new version, because this master fails or its server is down. It refuses requests until it is aligned: for the next
+ * writer, for a copy, after a reader's report, or when its server is back (control/check-returned.ts).
  */
-export interface RandomRow {
-  chunk: string;
-  file: string;
-  index: number;
-  /** 0 until the chunk exists on its servers; then the normal chunk size, or less if it must still be cut. */
-  length: number;
-  version: number;
-  wanted: number;
-  minReplicas: number;
-  chunkBytes: number;
-  epoch: number;
-  open: boolean;
-  nodes: string[];
-}
-
-/** Columns for chunk `c` of file `i`. */
-export const RANDOM_COLUMNS = sql`
-  c.id as chunk, c.file, c.index, c.length, c.version, i.replicas as wanted, i.min_replicas as "minReplicas", i.chunk_bytes as "chunkBytes", i.epoch,
-  i.state = 'open' as open, ${NODES} as nodes`;
-
-const TELL_TIMEOUT_MS = 3_000;
-const RETIRE_TIMEOUT_MS = 1_000;
-/** Safety margin, because the clocks of readers may run slightly slower than ours. */
-const WAIT_SHARE = 1.25;
-
 export interface BumpWish {
   chunk: string;
-  /** The version known to the caller. If it has changed, nothing is done. */
+  /** The version known to the caller. If it has changed, no replica is dropped. */
   version: number;
   survivors: readonly string[];
+  /** That of the writer that asks; undefined if a master has ensured that nobody writes. */
   epoch?: number;
+  /** The stamp of the writer's last acknowledged write. */
+  stamp?: number | undefined;
+  /** How many complete replicas must answer for another one to be dropped. @default the file's `minReplicas` */
   leastReplicas?: number;
   /** Entry for the ledger. @default a writer continued without the others */
   why?: { kind: LedgerKind; cause: string };
 }
 
-const MISSED = { kind: 'replicaMissed', cause: 'it missed a write or a change of the version' } as const;
-
-export async function findRandomChunk(db: Queryable, chunk: string): Promise<RandomRow | undefined> {
-  const [row] = await rows<RandomRow>(
-    db,
-    sql`select ${RANDOM_COLUMNS} from pangu.chunks c join pangu.inodes i on i.id = c.file where c.id = ${chunk} and i.kind = 'random'`,
-  );
-  return row;
+export interface Aligned extends Pick<Probed, 'broken' | 'silent'> {
+  row: RandomRow;
+  /** The replicas that are complete and have the row's version now. */
+  current: ReplicaState[];
 }
 
-export function placeOf(context: MasterContext, { chunk, index, version, wanted, nodes }: RandomRow): RandomPlace {
-  return { chunk, index, version, wanted, replicas: [...nodes].sort().map((node) => toReplica(context, node)) };
-}
+const MISSED = { kind: 'replicaMissed', cause: 'it missed a write' } as const;
 
-/**
- * `epoch`: that of the writer that asks; undefined if a master has ensured that nobody writes. Replicas that cannot get the new version are
- * dropped too.
- * Errors: ENOENT, ESTALE, EIO (fewer than `minReplicas` are left, or none of them answers; some may have been dropped because they did not get
- * the version).
- */
-export async function keepReplicas(context: MasterContext, wish: BumpWish): Promise<RandomRow> {
-  await assertSurvivorAnswers(context, wish);
-  let { version, survivors } = wish;
-  for (;;) {
-    const { row, dropped } = await inTransaction(context.db, (tx) => bump(tx, { ...wish, version, survivors }));
-    const [failed] = await Promise.all([tellVersion(context, row), retire(context, row.chunk, dropped)]);
-    context.log.info({ chunk: row.chunk, version: row.version, nodes: row.nodes, dropped, untold: failed }, 'random.version');
-    if (failed.length === 0) return row;
-    ({ version } = row);
-    survivors = row.nodes.filter((node) => !failed.includes(node));
-  }
-}
-
-async function assertSurvivorAnswers(context: MasterContext, { chunk, version, survivors }: BumpWish): Promise<void> {
-  const row = await findRandomChunk(context.db, chunk);
-  const staying = row?.nodes.filter((node) => survivors.includes(node)) ?? [];
-  // Nothing would be dropped, or `bump` refuses.
-  if (row?.version !== version || staying.length === row.nodes.length || staying.length === 0) return;
-  const answers = staying.map(async (node) => (await askVersion(context, node, row)) ?? Promise.reject());
-  await Promise.any(answers).catch(() => {
-    const details = { chunk, file: row.file };
-    throw new PanguError('EIO', `the replicas of chunk ${chunk} that would be left do not answer: ${staying.join(', ')}`, { details });
+/** Errors: ENOENT, ESTALE, EIO (too few complete replicas answer; nothing was changed). */
+export async function keepReplicas(context: MasterContext, wish: BumpWish): Promise<Aligned> {
+  const before = withStamp(await getRandomChunk(context.db, wish.chunk), wish.stamp);
+  assertEpoch(before, wish.epoch);
+  if (before.version !== wish.version) return completeEarlierChange(context, wish);
+  const nodes = before.nodes.filter((node) => wish.survivors.includes(node));
+  const probed = await probeReplicas(context, { ...before, nodes });
+  const complete = probed.states.filter((state) => isComplete(state, before)).length;
+  const least = nodes.length < before.nodes.length ? Math.max(1, wish.leastReplicas ?? before.minReplicas) : 1;
+  if (complete >= least) return raiseAndAlign(context, before, probed, wish);
+  if ((await getRandomChunk(context.db, wish.chunk)).version !== wish.version) return completeEarlierChange(context, wish);
+  const silent = probed.silent.length > 0 ? `; no answer from ${probed.silent.join(', ')}` : '';
+  throw new PanguError('EIO', `chunk ${wish.chunk} has only ${quantity(complete, 'replica')} left, and needs at least ${least}${silent}`, {
+    details: { chunk: wish.chunk, file: before.file },
   });
 }
 
-async function bump(tx: Queryable, wish: BumpWish): Promise<{ row: RandomRow; dropped: string[] }> {
+/** Makes all replicas current whose servers answer, if one of them is complete. Drops none. Errors: ENOENT. */
+export async function repairReplicas(context: MasterContext, chunk: string, stamp?: number): Promise<Aligned> {
+  const row = withStamp(await getRandomChunk(context.db, chunk), stamp);
+  const probed = await probeReplicas(context, row);
+  if (!needsNewVersion(probed.states, row, probed.silent.length > 0)) return align(context, row, probed, row);
+  return raiseAndAlign(context, row, probed, { chunk, version: row.version, survivors: row.nodes, stamp });
+}
+
+/** Drops replicas that are damaged or missing, if another one is complete. @returns whether they were dropped */
+export async function dropReplicas(
+  context: MasterContext,
+  { row, current }: Aligned,
+  nodes: readonly string[],
+  why: BumpWish['why'],
+): Promise<boolean> {
+  if (current.every(({ node }) => nodes.includes(node))) return false;
+  const survivors = row.nodes.filter((node) => !nodes.includes(node));
+  const kept = await keepReplicas(context, { chunk: row.chunk, version: row.version, survivors, leastReplicas: 1, why });
+  return !kept.row.nodes.some((node) => nodes.includes(node));
+}
+
+async function getRandomChunk(db: Queryable, chunk: string): Promise<RandomRow> {
+  const row = await findRandomChunk(db, chunk);
+  if (!row) throw new PanguError('ENOENT', 'the chunk was removed');
+  return row;
+}
+
+/** Somebody has changed the version, possibly an earlier attempt of this call. Its remaining work must be done before this returns. */
+async function completeEarlierChange(context: MasterContext, { chunk, stamp }: BumpWish): Promise<Aligned> {
+  const aligned = await repairReplicas(context, chunk, stamp);
+  const garbage = await rows<{ node: string }>(context.db, sql`select node from pangu.garbage where chunk = ${chunk}`);
+  await retire(
+    context,
+    chunk,
+    garbage.map(({ node }) => node),
+  );
+  return aligned;
+}
+
+async function raiseAndAlign(context: MasterContext, before: RandomRow, probed: Probed, wish: BumpWish): Promise<Aligned> {
+  const raised = await inTransaction(context.db, (tx) => raise(tx, wish));
+  if (!raised) return completeEarlierChange(context, wish);
+  const { row, dropped } = raised;
+  const [aligned] = await Promise.all([align(context, withStamp(row, wish.stamp), probed, before), retire(context, row.chunk, dropped)]);
+  context.log.info({ chunk: row.chunk, version: row.version, nodes: row.nodes, dropped, silent: aligned.silent }, 'random.version');
+  return aligned;
+}
+
+/** @returns undefined if the version has changed */
+async function raise(tx: Queryable, wish: BumpWish): Promise<{ row: RandomRow; dropped: string[] } | undefined> {
   await tx.execute(sql`select i.id from pangu.inodes i join pangu.chunks c on c.file = i.id where c.id = ${wish.chunk} for share of i`);
   await tx.execute(sql`select id from pangu.chunks where id = ${wish.chunk} for update`);
-  const row = await findRandomChunk(tx, wish.chunk);
-  if (!row) throw new PanguError('ENOENT', 'the chunk was removed');
+  const row = await getRandomChunk(tx, wish.chunk);
   assertEpoch(row, wish.epoch);
-  if (row.version !== wish.version) {
-    // Somebody has changed the version since, possibly an earlier attempt of this call. Complete its remaining work before returning.
-    const garbage = await rows<{ node: string }>(tx, sql`select node from pangu.garbage where chunk = ${row.chunk}`);
-    return { row, dropped: garbage.map(({ node }) => node) };
-  }
-  const survivors = row.nodes.filter((node) => wish.survivors.includes(node));
-  const least = Math.max(1, wish.leastReplicas ?? row.minReplicas);
-  if (survivors.length < least)
-    throw new PanguError('EIO', `chunk ${row.chunk} has only ${quantity(survivors.length, 'replica')} left, and needs at least ${least}`, {
-      details: { chunk: row.chunk, file: row.file },
-    });
-  const dropped = row.nodes.filter((node) => !survivors.includes(node));
+  if (row.version !== wish.version) return undefined;
+  const dropped = row.nodes.filter((node) => !wish.survivors.includes(node));
   await tx.execute(sql`update pangu.chunks set version = version + 1 where id = ${row.chunk}`);
   await discardReplicas(
     tx,
     dropped.map((node) => ({ chunk: row.chunk, node })),
     wish.why ?? MISSED,
   );
-  return { row: { ...row, version: row.version + 1, nodes: survivors }, dropped };
-}
-
-/** Drops a damaged replica if another one is valid. @returns false if the chunk does not belong to a `random` file */
-export async function dropRandomReplica(context: MasterContext, chunk: string, node: string, cause: string): Promise<boolean> {
-  const row = await findRandomChunk(context.db, chunk);
-  if (!row) return false;
-  const survivors = row.nodes.filter((other) => other !== node);
-  if (survivors.length < row.nodes.length)
-    await keepReplicas(context, { chunk, version: row.version, survivors, leastReplicas: 1, why: { kind: 'replicaBad', cause } });
-  return true;
-}
-
-/** @returns the nodes that did not get the version */
-export async function tellVersion(
-  context: MasterContext,
-  { chunk, version, nodes }: Pick<RandomRow, 'chunk' | 'version' | 'nodes'>,
-): Promise<string[]> {
-  const told = await Promise.all(nodes.map((node) => askVersion(context, node, { chunk, version })));
-  return nodes.filter((_, i) => told[i] === undefined);
-}
-
-/** Sends the version to a replica, which then refuses older ones, and returns its state; undefined if it does not answer. */
-export async function askVersion(
-  { chunkServers, chunkServerAt, log }: MasterContext,
-  node: string,
-  { chunk, version }: { chunk: string; version: number },
-): Promise<{ node: string; end: number; digest: number } | undefined> {
-  const server = chunkServers.get(node);
-  if (!server) return undefined;
-  try {
-    return { node, ...(await chunkServerAt(server.address).randomSetVersion({ node, chunk, version }, { timeoutMs: TELL_TIMEOUT_MS })) };
-  } catch (error) {
-    log.warn({ chunk, node, version, error: messageOf(error) }, 'random.version.untold');
-    return undefined;
-  }
+  return { row: { ...row, version: row.version + 1, nodes: row.nodes.filter((node) => !dropped.includes(node)) }, dropped };
 }
 
 /**
- * When this returns, nobody reads these replicas any more. Their rows are already deleted, so a backup that starts its hold later does not need
- * them.
+ * `before`: the row at the time of the probe. The sources get the version first. From then on no write can be acknowledged until all replicas
+ * have it, so none is overwritten by a pull.
  */
-export async function retire(context: MasterContext, chunk: string, nodes: readonly string[]): Promise<void> {
-  if (nodes.length === 0) return;
-  const { db, chunkServers, chunkServerAt } = context;
-  const sinceMs = performance.now();
-  const isHeld = (await deletionHolds(db)).length > 0;
-  const away = nodes.some((node) => !chunkServers.get(node)) ? await longMissed(db) : [];
-  const retired = await Promise.all(
-    nodes.map(async (node) => {
-      const server = chunkServers.get(node);
-      if (!server) return away.includes(node);
-      const retiring = isHeld
-        ? chunkServerAt(server.address).randomSetVersion({ node, chunk, version: RANDOM_VERSION_MAX }, { timeoutMs: RETIRE_TIMEOUT_MS })
-        : deleteChunksOn(context, { node, address: server.address }, [chunk], RETIRE_TIMEOUT_MS);
-      return retiring.then(
-        () => true,
-        (error) => hasCode(error, 'WrongNode', 'NoChunk'),
-      );
-    }),
+async function align(context: MasterContext, row: RandomRow, { states, broken, silent }: Probed, before: RandomRow): Promise<Aligned> {
+  const sources = sourcesOf(states, before);
+  const current = sources[0]?.version === row.version ? sources : await tellVersion(context, row, sources);
+  const others = current.length > 0 ? states.filter((state) => !sources.includes(state)) : [];
+  const equal = await Promise.all(others.map((state) => makeEqual(context, row, state, { current, isStale: !isComplete(state, before) })));
+  const told = await tellVersion(
+    context,
+    row,
+    others.filter((_, i) => equal[i]),
   );
-  if (retired.includes(false)) await placesForgotten(performance.now() - sinceMs);
+  const untold = sources.filter((source) => !current.some(({ node }) => node === source.node)).map(({ node }) => node);
+  return { row, current: [...current, ...told], broken, silent: [...silent, ...untold] };
 }
 
-/** Servers that went missing before any cached location that is still valid was returned: nobody reads there. */
-async function longMissed(db: Queryable): Promise<string[]> {
-  const missed = await rows<{ id: string }>(
-    db,
-    sql`select id from pangu.nodes where gone_at < now() - make_interval(secs => ${(2 * RANDOM_PLACE_MS * WAIT_SHARE) / 1_000})`,
+/** @returns whether the replica may get the row's version */
+async function makeEqual(
+  context: MasterContext,
+  row: RandomRow,
+  state: ReplicaState,
+  { current, isStale }: { current: readonly ReplicaState[]; isStale: boolean },
+): Promise<boolean> {
+  if (!isStale && current.some(({ digest }) => digest === state.digest)) return true;
+  // A server without stamps would not stop its pull when writes begin.
+  if (state.stamp === undefined) return false;
+  const pulled = await pullReplica(
+    context,
+    row,
+    state,
+    current.map(({ node }) => node),
   );
-  return missed.map(({ id }) => id);
-}
-
-/** Waits until locations that were cached at that time have expired. */
-export async function placesForgotten(sinceMs = 0): Promise<void> {
-  const waitMs = RANDOM_PLACE_MS * WAIT_SHARE - sinceMs;
-  if (waitMs > 0) await delay(waitMs);
+  if ('failure' in pulled) return false;
+  if (isStale) {
+    const replica = { chunk: row.chunk, node: state.node, bytes: pulled.copiedBytes };
+    context.log.warn({ ...replica, stamp: state.stamp, stampMin: row.stamp }, 'random.replica.stale');
+    await noteInLedger(context.db, [
+      { ...replica, kind: 'replicaBad', cause: 'it lacked confirmed writes; its disk may have been put back to a snapshot' },
+      { ...replica, kind: 'replicaMade', cause: `updated from ${pulled.source}` },
+    ]);
+  }
+  return true;
 }

@@ -15,7 +15,7 @@ import { noteInLedger } from '../chunks/ledger.ts';
 import type { ChunkServerInfo, MasterContext } from '../context.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
 import { copyRandomReplica } from '../random/random-copy.ts';
-import { findRandomChunk } from '../random/random-replicas.ts';
+import { findRandomChunk } from '../random/random-rows.ts';
 import { DEAD } from './dead-nodes.ts';
 import { believed } from './judge-replica.ts';
 

@@ -17,6 +17,9 @@ export interface InspectedChunk {
   capacityBytes: number;
   /** A chunk of a `random` file: its length in the tables says nothing about its file. */
   random: boolean;
+  stamp: number;
+  /** If given, a replica of a `random` file with another version has a problem. */
+  version?: number;
 }
 
 export interface Inspection {
@@ -79,7 +82,9 @@ async function askServer(
   for (let at = 0; at < held.length; at += INSPECT_MAX) {
     const some = held.slice(at, at + INSPECT_MAX);
     const chunks = some.filter(({ random }) => !random).map(({ id: chunk, length }) => ({ chunk, length }));
-    const randomChunks = some.filter(({ random }) => random).map(({ id: chunk, capacityBytes }) => ({ chunk, capacityBytes }));
+    const randomChunks = some
+      .filter(({ random }) => random)
+      .map(({ id: chunk, capacityBytes, version, stamp }) => ({ chunk, capacityBytes, version, stampMin: stamp }));
     const { problems } = await server.inspect({ node, chunks, randomChunks }, { timeoutMs: INSPECT_TIMEOUT_MS });
     for (const { chunk, code, reason } of problems) found.set(chunk, { kind: code === 'NoChunk' ? 'missing' : 'bad', detail: reason });
   }

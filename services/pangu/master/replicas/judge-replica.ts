@@ -6,7 +6,7 @@ export const VERIFY_TIMEOUT_MS = 30_000;
 const LOOK_TIMEOUT_MS = 10_000;
 
 /**
- * `missing`: its file is not on a working disk; `out`: its disk has failed; `bad`: its bytes are damaged or incomplete; `unknown`: its server is
+ * `missing`: its file is not on a working disk; `out`: its disk has failed; `bad`: its bytes are damaged, incomplete or stale; `unknown`: its server is
  * down or does not answer.
  */
 export interface Verdict {
@@ -14,20 +14,24 @@ export interface Verdict {
   readonly reason: string;
 }
 
-const KINDS = { BadChecksum: 'bad', BadRange: 'bad', NoChunk: 'missing', DiskFailed: 'out' } as const;
+const KINDS = { BadChecksum: 'bad', BadRange: 'bad', StaleVersion: 'bad', NoChunk: 'missing', DiskFailed: 'out' } as const;
 
-/** Verifies the first `length` bytes of a replica on its server. With 0, only checks that its file exists and belongs to this chunk. */
+/**
+ * Verifies the first `length` bytes of a replica on its server. With 0, only checks that its file exists and belongs to this chunk.
+ * `stampMin`: for a chunk of a `random` file.
+ */
 export async function judgeReplica(
   { chunkServers, chunkServerAt, log }: MasterContext,
   chunk: string,
   node: string,
   length: number,
+  stampMin?: number,
 ): Promise<Verdict> {
   const server = chunkServers.get(node);
   if (!server) return { kind: 'unknown', reason: `the server of ${node} is down` };
   try {
     const timeoutMs = length === 0 ? LOOK_TIMEOUT_MS : VERIFY_TIMEOUT_MS;
-    await chunkServerAt(server.address).verify({ node, chunk, length }, { timeoutMs });
+    await chunkServerAt(server.address).verify({ node, chunk, length, stampMin }, { timeoutMs });
     return { kind: 'good', reason: '' };
   } catch (error) {
     const reason = messageOf(error);

@@ -36,7 +36,8 @@ export async function settleRestored(db: Database, chunks: AsyncIterable<StoredC
       sql`update pangu.chunks c set state = 'sealed' from pangu.inodes i where i.id = c.file and i.kind <> 'random' and c.state = 'open'`,
     );
     await tx.execute(sql`
-      update pangu.chunks c set length = i.chunk_bytes, version = ${FIRST_VERSION} from pangu.inodes i where i.id = c.file and i.kind = 'random'`);
+      update pangu.chunks c set length = i.chunk_bytes, version = ${FIRST_VERSION}, stamp = 0
+      from pangu.inodes i where i.id = c.file and i.kind = 'random'`);
     await tx.execute(sql`
       update pangu.inodes i set state = 'closed', writer = null, recovery_until = null, reserved = null,
         size = case when kind = 'random' then size else (select coalesce(sum(length), 0) from pangu.chunks c where c.file = i.id) end

@@ -159,7 +159,7 @@ describe('a chunk server that inspects its replicas', () => {
     truncateSync(join(directory, 'random/chunks/r-cut'), randomDataOffset(CAPACITY) + 100);
     const expected = { 'r-gone': 'NoChunk', 'r-cut': 'BadRange', 'r-never': 'NoChunk' };
     expect(await problems({}, [...all, 'r-never'])).toEqual(expected);
-    for (const chunk of ['r-good', 'r-cut']) await random.assertVersion(chunk, 1); // opens them
+    for (const chunk of ['r-good', 'r-cut']) await random.assertCurrent(chunk, { version: 1 }); // opens them
     expect(await problems({}, [...all, 'r-never'])).toEqual(expected);
   });
 });

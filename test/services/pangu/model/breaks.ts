@@ -69,8 +69,8 @@ export const BREAKS: readonly Break[] = [
     edits: [
       {
         file: 'services/pangu/client/random-chunk.ts',
-        from: 'if (failures.length === 0) return place.replicas.map(',
-        to: 'if (failures.length < results.length) return place.replicas.map(',
+        from: 'if (failures.length === 0)',
+        to: 'if (failures.length < results.length)',
       },
     ],
   },

@@ -35,7 +35,7 @@ let directories = 0;
 const newDirectory = (): string => join(root, String(++directories));
 const open = (path: string): Promise<RandomStore> => RandomStore.open(path, { segmentBytes: 96 * 1024 });
 const links = (store: RandomStore): string[] => readdirSync(join(store.path, 'shared')).sort();
-const write = (store: RandomStore, chunk: string, offset = 0, bytes: Buffer = CHANGE): Promise<void> =>
+const write = (store: RandomStore, chunk: string, offset = 0, bytes: Buffer = CHANGE): Promise<unknown> =>
   store.write(chunk, { version: 1, offset, bytes, durable: true });
 const has = async (store: RandomStore, chunk: string, bytes: Buffer): Promise<boolean> =>
   bytes.equals(await store.read(chunk, { version: (await store.sums(chunk)).version, offset: 0, length: CAPACITY }));

@@ -1,0 +1,1 @@
+ALTER TABLE "pangu"."chunks" ADD COLUMN "stamp" bigint DEFAULT 0 NOT NULL;

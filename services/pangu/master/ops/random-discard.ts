@@ -1,0 +1,32 @@
+import { sql } from 'drizzle-orm';
+import { inTransaction, rows } from '../../../base/database.ts';
+import { discardChunks } from '../chunks/chunks.ts';
+import type { MasterContext, Reply, Request } from '../context.ts';
+import { assertEpoch } from '../files/lease.ts';
+import { retire } from '../random/retire.ts';
+import { lockFile } from './random-truncate.ts';
+
+/** The chunks are removed from their servers before this returns, so that clients with cached locations cannot read them. */
+export async function randomDiscard(
+  context: MasterContext,
+  { file, epoch, chunks }: Request<'randomDiscard'>,
+): Promise<Reply<'randomDiscard'>> {
+  const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(chunks)}::jsonb))`;
+  const gone = await inTransaction(context.db, async (tx) => {
+    assertEpoch(await lockFile(tx, file), epoch);
+    const own = await rows<{ id: string }>(tx, sql`select id from pangu.chunks where file = ${file} and id in ${ids}`);
+    await discardChunks(
+      tx,
+      own.map(({ id }) => id),
+    );
+    // This includes chunks that an earlier attempt of this call has deleted from the tables.
+    return rows<{ chunk: string; nodes: string[] }>(
+      tx,
+      sql`
+        select chunk, json_agg(node) as nodes from pangu.garbage g
+        where chunk in ${ids} and not exists (select from pangu.chunks c where c.id = g.chunk) group by chunk`,
+    );
+  });
+  await Promise.all(gone.map(({ chunk, nodes }) => retire(context, chunk, nodes)));
+  return {};
+}

@@ -1,0 +1,19 @@
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../../base/database.ts';
+import { PanguError } from '../../contract.ts';
+import type { ChunkServers } from '../context.ts';
+
+/**
+ * Refuses to let writes continue on the only server that is up. After an outage, the others are likely to follow soon, and until then one failure
+ * would lose the writes. A cluster of two nodes continues without one of them. Errors: EIO.
+ */
+export async function assertQuorum(db: Queryable, chunkServers: ChunkServers): Promise<void> {
+  if (chunkServers.list().length > 1) return;
+  const missed = await rows<{ id: string }>(db, sql`select id from pangu.nodes where dead_at is null order by id`);
+  const away = missed.map(({ id }) => id).filter((node) => !chunkServers.get(node));
+  if (away.length > 1)
+    throw new PanguError(
+      'EIO',
+      `only one chunk server is up; writes continue when one of ${away.join(', ')} is back, or all but one count as dead`,
+    );
+}

@@ -1,0 +1,55 @@
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../../base/database.ts';
+import type { RandomPlace } from '../../random-contract.ts';
+import { NODES, toReplica } from '../chunks/chunks.ts';
+import type { MasterContext } from '../context.ts';
+
+/** What the tables say about a chunk of a `random` file. */
+export interface RandomRow {
+  chunk: string;
+  file: string;
+  index: number;
+  /** 0 until the chunk exists on its servers; then the normal chunk size, or less if it must still be cut. */
+  length: number;
+  version: number;
+  stamp: number;
+  wanted: number;
+  minReplicas: number;
+  chunkBytes: number;
+  epoch: number;
+  open: boolean;
+  nodes: string[];
+}
+
+/** Columns for chunk `c` of file `i`. */
+export const RANDOM_COLUMNS = sql`
+  c.id as chunk, c.file, c.index, c.length, c.version, c.stamp, i.replicas as wanted, i.min_replicas as "minReplicas",
+  i.chunk_bytes as "chunkBytes", i.epoch, i.state = 'open' as open, ${NODES} as nodes`;
+
+export async function findRandomChunk(db: Queryable, chunk: string): Promise<RandomRow | undefined> {
+  const [row] = await rows<RandomRow>(
+    db,
+    sql`select ${RANDOM_COLUMNS} from pangu.chunks c join pangu.inodes i on i.id = c.file where c.id = ${chunk} and i.kind = 'random'`,
+  );
+  return row;
+}
+
+/** A writer knows of acknowledged writes before the tables do. */
+export function withStamp(row: RandomRow, stamp = 0): RandomRow {
+  return { ...row, stamp: Math.max(row.stamp, stamp) };
+}
+
+/** The server that has run longest comes first: a disk can only be put back to a snapshot with a restart. */
+export function placeOf(context: MasterContext, { chunk, index, version, stamp, wanted, nodes }: RandomRow): RandomPlace {
+  const since = (node: string): number => context.chunkServers.get(node)?.registration ?? Number.MAX_SAFE_INTEGER;
+  const ordered = [...nodes].sort().sort((a, b) => since(a) - since(b));
+  return { chunk, index, version, stamp, wanted, replicas: ordered.map((node) => toReplica(context, node)) };
+}
+
+/** Stamps only increase, so a delayed report changes nothing. */
+export async function recordStamps(db: Queryable, file: string, stamps: readonly { chunk: string; stamp: number }[]): Promise<void> {
+  if (stamps.length === 0) return;
+  await db.execute(sql`
+    update pangu.chunks c set stamp = told.stamp from jsonb_to_recordset(${JSON.stringify(stamps)}::jsonb) as told (chunk text, stamp bigint)
+    where c.id = told.chunk and c.file = ${file} and c.stamp < told.stamp`);
+}

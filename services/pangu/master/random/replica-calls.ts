@@ -1,0 +1,89 @@
+/** A master's calls to the servers of a `random` file's chunk. None of them throws. */
+import { hasCode, messageOf } from '../../../base/errors.ts';
+import type { ReplicaState } from '../../core/random-replicas.ts';
+import type { MasterContext } from '../context.ts';
+import type { RandomRow } from './random-rows.ts';
+
+const ASK_TIMEOUT_MS = 3_000;
+const PULL_TIMEOUT_MS = 120_000;
+const BROKEN_CODES = ['NoChunk', 'BadChecksum', 'DiskFailed'];
+
+export interface Probed {
+  states: ReplicaState[];
+  /** Nodes whose server says that the replica is missing or cannot be opened. */
+  broken: string[];
+  /** Nodes whose server does not answer, or has a version that the row did not have yet. */
+  silent: string[];
+}
+
+/** Asks for the state of each replica, and changes nothing. */
+export async function probeReplicas(context: MasterContext, row: Pick<RandomRow, 'chunk' | 'version' | 'nodes'>): Promise<Probed> {
+  const answers = await Promise.all(row.nodes.map((node) => probe(context, node, row.chunk, row.version)));
+  return {
+    states: answers.filter((answer) => typeof answer !== 'string'),
+    broken: row.nodes.filter((_, i) => answers[i] === 'broken'),
+    silent: row.nodes.filter((_, i) => answers[i] === 'silent'),
+  };
+}
+
+async function probe(context: MasterContext, node: string, chunk: string, latest: number): Promise<ReplicaState | 'broken' | 'silent'> {
+  const server = context.chunkServers.get(node);
+  if (!server) return 'silent';
+  // A server with another version refuses and names it. Its version only increases, so this ends.
+  for (let version = latest; version <= latest; ) {
+    try {
+      const { body } = await context.chunkServerAt(server.address).randomSums({ node, chunk, version }, { timeoutMs: ASK_TIMEOUT_MS });
+      return { node, version, ...body };
+    } catch (error) {
+      if (!hasCode(error, 'StaleVersion')) return hasCode(error, ...BROKEN_CODES) ? 'broken' : 'silent';
+      version = Number(error.details.version);
+    }
+  }
+  return 'silent';
+}
+
+/** Gives the row's version to replicas that are known to be complete. They then refuse older versions. @returns those that answered */
+export async function tellVersion(
+  { chunkServers, chunkServerAt, log }: MasterContext,
+  { chunk, version, stamp }: RandomRow,
+  replicas: readonly { node: string }[],
+): Promise<ReplicaState[]> {
+  const told = replicas.map(async ({ node }): Promise<ReplicaState[]> => {
+    const server = chunkServers.get(node);
+    if (!server) return [];
+    try {
+      const request = { node, chunk, version, stampMin: stamp };
+      return [{ node, version, ...(await chunkServerAt(server.address).randomSetVersion(request, { timeoutMs: ASK_TIMEOUT_MS })) }];
+    } catch (error) {
+      log.warn({ chunk, node, version, error: messageOf(error) }, 'random.version.untold');
+      return [];
+    }
+  });
+  return (await Promise.all(told)).flat();
+}
+
+/**
+ * Makes the replica on `target` equal to the first of `sources` that can be read. These must be current.
+ * `target.version`: the replica exists, and must keep this version meanwhile.
+ */
+export async function pullReplica(
+  { chunkServers, chunkServerAt, log }: MasterContext,
+  { chunk, version, stamp, chunkBytes }: RandomRow,
+  target: { node: string; version?: number },
+  sources: readonly string[],
+): Promise<{ source: string; digest: number; copiedBytes: number } | { failure: string }> {
+  let failure = `no replica of chunk ${chunk} is on a running server`;
+  for (const source of sources) {
+    const [server, address] = [chunkServers.get(target.node), chunkServers.get(source)?.address];
+    if (!server || address === undefined) continue;
+    try {
+      const request = { node: target.node, chunk, version, stampMin: stamp, ownVersion: target.version, capacityBytes: chunkBytes };
+      const from = { node: source, address };
+      return { source, ...(await chunkServerAt(server.address).randomPull({ ...request, from }, { timeoutMs: PULL_TIMEOUT_MS })) };
+    } catch (error) {
+      failure = messageOf(error);
+      log.warn({ chunk, from: source, to: target.node, error: failure }, 'random.copy.failed');
+    }
+  }
+  return { failure };
+}
