@@ -12,6 +12,7 @@ const SOAKS: Record<
   nuwa: () => import('./nuwa.ts'),
   pangu: () => import('./pangu.ts'),
   'pangu-breaks': () => import('./pangu-breaks.ts'),
+  'pangu-durability': () => import('./pangu-durability.ts'),
   'pangu-kills': () => import('./pangu-kills.ts'),
   rds: () => import('./rds.ts'),
   'rds-moves': () => import('./rds-moves.ts'),
