@@ -14,6 +14,8 @@ export const bootSchema = z.object({
   cpu: z.number(),
   memoryMiB: z.int(),
   diskBytes: z.int(),
+  /** Its disk offers trim. A guest that was booted without it must migrate to the same device. */
+  trim: z.boolean().optional(),
 });
 export type Boot = z.output<typeof bootSchema>;
 

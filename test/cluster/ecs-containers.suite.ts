@@ -3,6 +3,7 @@ import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { listenAt } from '../../services/base/listen-at.ts';
+import { diskPath } from '../../services/ecs/contract.ts';
 import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import { httpTokenOf, type TestCluster } from '../helpers/cluster.ts';
 import { Page } from '../helpers/page.ts';
@@ -80,6 +81,14 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
 
     test('a program that needs more memory than the machine has is killed, and the machine goes on', async () => {
       expect(await ssh('dev', `perl -e '$size = 1.5e9; $all = "x" x $size'; echo $?`)).toMatch(/137$/);
+    });
+
+    test('a deleted file gives its space back to Pangu', async () => {
+      const chunks = async (): Promise<number> => (await cluster().pangu.locate(diskPath(await record('dev')))).length;
+      await ssh('dev', 'yes | head -c 100M >large; sync');
+      const before = await chunks();
+      await ssh('dev', 'rm large; sync');
+      await until('the chunks to be freed', async () => (await chunks()) <= before - 3);
     });
 
     test('is measured from outside', async () => {

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { diskPath } from '../../services/ecs/contract.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { startFeitian } from '../infra/feitian.ts';
 import { commandsOf, expectCounted, KEEPER, pidsOf } from '../services/ecs/commands.ts';
@@ -50,6 +51,14 @@ export const ecsVmSuite = (cluster: () => TestCluster) =>
       expect((await ended).code).toBe(130);
       const nuwa = cluster().cluster.info.nuwa.kuafu[0]!.split(':').at(-1);
       expect(await ssh('vm', `(: </dev/tcp/10.0.2.2/${nuwa}) 2>&1 | head -1`)).toContain('Connection refused');
+    });
+
+    test('fstrim gives the space of a deleted file back to Pangu', async () => {
+      const chunks = async (): Promise<number> => (await cluster().pangu.locate(diskPath(await record('vm')))).length;
+      await ssh('vm', 'yes | head -c 100M >large; sync');
+      const before = await chunks();
+      await ssh('vm', 'rm large; sync; fstrim /');
+      expect(await chunks()).toBeLessThanOrEqual(before - 3);
     });
 
     test('its disk grows while it writes', async () => {

@@ -6,6 +6,7 @@ import { wholeNumber } from '../ui/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../ui/cluster.ts';
 import { leftLogs } from '../ui/dayu.ts';
 import { attachConsole, serveScreen } from '../ui/ecs/console.ts';
+import { diskProblems } from '../ui/ecs/disk-problems.ts';
 import { loginOf, runSsh } from '../ui/ecs/ssh.ts';
 import { allStatuses, listText, statusOf, statusText } from '../ui/ecs/status.ts';
 import { printLogs } from '../ui/instance-logs.ts';
@@ -37,10 +38,11 @@ export function register(program: Command): void {
     'feitian ecs status dev',
   ).run(
     onCluster,
-    async (member: Membership, name: string, { dir }: VerbOptions) => ({
-      ...(await statusOf(member, await new Machines(member.nuwa).get(name), dir)),
-      work: await workflowAtWork(member, lockPath(name), dir),
-    }),
+    async (member: Membership, name: string, { dir }: VerbOptions) => {
+      const record = await new Machines(member.nuwa).get(name);
+      const [status, ofDisk] = await Promise.all([statusOf(member, record, dir), diskProblems(member, record)]);
+      return { ...status, problems: [...status.problems, ...ofDisk], work: await workflowAtWork(member, lockPath(name), dir) };
+    },
     statusText,
     ({ problems }) => problems.length === 0,
   );

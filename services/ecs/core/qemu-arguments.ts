@@ -30,12 +30,13 @@ export function acceleratorOf({ engine, model }: Pick<Boot, 'engine' | 'model'>)
 export const nbdNodeOf = (socket: string, bytes: number) => ({
   driver: 'nbd',
   'node-name': `nbd${bytes}`,
+  discard: 'unmap',
   server: { type: 'unix', path: socket },
 });
-export const diskNodeOf = (bytes: number) => ({ driver: 'raw', 'node-name': 'disk', file: `nbd${bytes}` });
+export const diskNodeOf = (bytes: number) => ({ driver: 'raw', 'node-name': 'disk', file: `nbd${bytes}`, discard: 'unmap' });
 
 /** The guest begins paused. A reboot ends QEMU, so that every boot takes the same way. */
-export function qemuArguments({ engine, model, cpu, memoryMiB, diskBytes }: Boot, paths: QemuPaths, isArriving: boolean): string[] {
+export function qemuArguments({ engine, model, cpu, memoryMiB, diskBytes, trim }: Boot, paths: QemuPaths, isArriving: boolean): string[] {
   const seed = { driver: 'vvfat', 'node-name': 'seed', dir: paths.seed, label: 'cidata', 'read-only': true };
   return [
     ...['-nodefaults', '-no-user-config', '-display', 'none', '-S', '-no-reboot', '-machine', 'pc', '-rtc', 'base=utc'],
@@ -45,7 +46,12 @@ export function qemuArguments({ engine, model, cpu, memoryMiB, diskBytes }: Boot
     ...['-chardev', 'stdio,id=console,signal=off', '-serial', 'chardev:console'],
     ...['-device', 'VGA', '-vnc', `unix:${paths.screen}`, '-device', 'virtio-rng-pci'],
     ...[nbdNodeOf(paths.disk, diskBytes), diskNodeOf(diskBytes), seed].flatMap((node) => ['-blockdev', JSON.stringify(node)]),
-    ...['-device', 'virtio-blk-pci,drive=disk,bootindex=0,discard=off,write-zeroes=off', '-device', 'virtio-blk-pci,drive=seed'],
+    ...[
+      '-device',
+      `virtio-blk-pci,drive=disk,bootindex=0,discard=${trim ? 'on' : 'off'},write-zeroes=off`,
+      '-device',
+      'virtio-blk-pci,drive=seed',
+    ],
     ...['-netdev', 'tap,id=net,ifname=vm,script=no,downscript=no', '-device', `virtio-net-pci,netdev=net,mac=${GUEST_MAC},romfile=`],
     ...(isArriving ? ['-incoming', 'defer'] : []),
   ];

@@ -30,13 +30,14 @@ const SLACK_BYTES = 8 * MIB;
  * - A loop device that is detached while it is open goes away with its last user, also after SIGKILL.
  * - Without direct I/O, the node would cache each block twice.
  * - Without `noinit_itable`, the kernel would write zeros over a sixtieth of the disk.
+ * - `discard` frees the space of deleted files, since a container may not run fstrim.
  * - An empty /run hides the node's systemd. The directory of the sandbox may be below it, and is mounted again.
  * - Only systemd-nspawn joins the control groups. It moves on to a child group, and cgroup v2 gives the container controllers only if no process stays behind.
  */
 const RUN = `root=$1 file=$2 offset=$3 grow=$4; shift 4
 device=$(losetup --find --show --direct-io=on --offset "$offset" "$file"); exec 9<"$device"; losetup --detach "$device"
 if [ -n "$grow" ]; then e2fsck -p "$device" >&2 || [ $? -lt 4 ]; resize2fs -f "$device" "$grow" >&2; fi
-mount -t ext4 -o nodev,noinit_itable "$device" "$root"; exec 9<&-
+mount -t ext4 -o nodev,noinit_itable,discard "$device" "$root"; exec 9<&-
 sandbox=$(dirname "$root"); cd "$sandbox"; mount -t tmpfs tmpfs /run; mkdir -p "$sandbox"; mount --no-canonicalize --rbind . "$sandbox"; cd /
 code=0; (while [ "$1" != -- ]; do echo 0 >"$1/cgroup.procs" || exit; shift; done; shift; exec "$@") || code=$?
 sync -f "$root"; exit $code`;

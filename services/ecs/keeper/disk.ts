@@ -3,17 +3,20 @@
  *
  * **It never fails a request.** A guest takes an error for a broken disk, and makes its file system read-only. So a request waits, and is repeated until Pangu
  * answers. Each write is on the disks of its replicas before it is confirmed, so opening the file again loses nothing.
+ * After an outage, writes wait for a second chunk server rather than go to one alone.
  *
  * **One guest writes.** Pangu admits one writer at a time. But a keeper that was cut off must not open the file again after another guest has changed it. So every
  * keeper first puts itself into the record as `owner`, and checks after each opening that it still is. If so, nobody else can have written.
  */
 
 import { backoffMs } from '../../base/backoff.ts';
-import { hasCode, messageOf } from '../../base/errors.ts';
+import { hasCode, messageOf, unless } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
+import { DISK_CHUNK_BYTES, MIB } from '../contract.ts';
+import { dataRuns } from '../sparse.ts';
 
 export interface DiskOptions {
   path: string;
@@ -86,6 +89,19 @@ export class Disk {
     this.#options.onRequest('write', data.length, performance.now() - beganMs);
   }
 
+  /** Frees the chunks within the range, and sets the rest of it to zeros: a loop device also uses trim to write zeros. */
+  trim(position: number, length: number): Promise<void> {
+    const end = position + length;
+    return this.#use(async (file) => {
+      // Masters of the released version cannot discard.
+      const isDiscarded = await file.discard(position, length).then(() => true, unless('Unimplemented'));
+      const from = Math.min(end, Math.ceil(position / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES);
+      const to = isDiscarded ? Math.max(from, Math.floor(end / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES) : from;
+      await writeZeros(file, position, from);
+      await writeZeros(file, to, end);
+    });
+  }
+
   /** Never shrinks it: a restored disk can be newer than its record. @returns its size */
   growTo(bytes: number): Promise<number> {
     return this.#use(async (file, pangu) => {
@@ -138,7 +154,7 @@ export class Disk {
       await closed;
       if (!isWriter) return await pangu.open(path, 'r');
       await assertOwner();
-      const file = await pangu.open(path, 'r+');
+      const file = await pangu.open(path, 'r+', { quorum: true });
       await assertOwner();
       return file;
     };
@@ -156,5 +172,13 @@ export class Disk {
       void pangu.close();
       void closed.then(() => pangu.close());
     });
+  }
+}
+
+/** Writes only where there is data, so that no chunk is created for zeros. */
+async function writeZeros(file: PanguFile, start: number, end: number): Promise<void> {
+  for (let position = start; position < end; position += MIB) {
+    const bytes = await file.read(position, Math.min(MIB, end - position));
+    await Promise.all(dataRuns(bytes).map(({ at, data }) => file.pwrite(position + at, data.fill(0))));
   }
 }

@@ -7,19 +7,20 @@ export interface BlockDevice {
   readonly bytes: number;
   read(position: number, length: number): Promise<Buffer>;
   write(position: number, data: Buffer): Promise<void>;
+  trim(position: number, length: number): Promise<void>;
 }
 
 const MAGIC = { option: 0x49484156454f5054n, optionReply: 0x3e889045565a9n, request: 0x25609513, reply: 0x67446698 };
 const OPTION = { abort: 2, info: 6, go: 7 };
 const OPTION_REPLY = { ack: 1, info: 3, unsupported: 0x80000001 };
-const COMMAND = { read: 0, write: 1, disconnect: 2, flush: 3 };
+const COMMAND = { read: 0, write: 1, disconnect: 2, flush: 3, trim: 4 };
 const [EINVAL, ENOSPC] = [22, 28];
 /** Fixed newstyle, no zeros. */
 const HANDSHAKE_FLAGS = 1 | 2;
-/** Has flags, takes flush, takes FUA. */
-const EXPORT_FLAGS = 1 | 4 | 8;
+/** Has flags, takes flush, takes FUA, takes trim. */
+const EXPORT_FLAGS = 1 | 4 | 8 | 32;
 const OPTION_BYTES_MAX = 64 * 1024;
-/** What the protocol lets clients assume. */
+/** What the protocol lets clients assume. A trim carries no data, and may be longer. */
 const REQUEST_BYTES_MAX = 32 * 1024 * 1024;
 /** More requests are not read meanwhile, which bounds the memory. Small ones count as 64 KiB. */
 const OPEN_BYTES_MAX = 16 * 1024 * 1024;
@@ -76,6 +77,7 @@ async function transmit(socket: Socket, input: ExactReader, device: BlockDevice)
     let read: Buffer | undefined;
     if (command === COMMAND.read && isInside) read = await device.read(position, length);
     else if (data && isInside) await device.write(position, data);
+    else if (command === COMMAND.trim && isInside) await device.trim(position, length);
     else if (command !== COMMAND.flush) reply.writeUInt32BE(data ? ENOSPC : EINVAL, 4);
     await new Promise((resolve) => {
       socket.cork();
@@ -89,10 +91,12 @@ async function transmit(socket: Socket, input: ExactReader, device: BlockDevice)
     while (openBytes >= OPEN_BYTES_MAX) await oneDone();
     const request = await input.read(28);
     const [command, length] = [request.readUInt16BE(6), request.readUInt32BE(24)];
-    if (request.readUInt32BE(0) !== MAGIC.request || length > REQUEST_BYTES_MAX) throw new Error('the client sent an invalid NBD request');
+    const dataBytes = command === COMMAND.trim ? 0 : length;
+    if (request.readUInt32BE(0) !== MAGIC.request || dataBytes > REQUEST_BYTES_MAX)
+      throw new Error('the client sent an invalid NBD request');
     if (command === COMMAND.disconnect) break;
     const data = command === COMMAND.write ? await input.read(length) : undefined;
-    const cost = Math.max(length, REQUEST_COST_MIN);
+    const cost = Math.max(dataBytes, REQUEST_COST_MIN);
     openBytes += cost;
     void answer(request, data)
       .catch((error) => socket.destroy(error))

@@ -73,7 +73,7 @@ export class Run {
     this.#services = services;
     this.owner = owner;
     this.state = arriving ? 'arriving' : 'starting';
-    this.boot = arriving ?? { id: newId(), atMs: Date.now(), engine, cpu, memoryMiB, diskBytes };
+    this.boot = arriving ?? { id: newId(), atMs: Date.now(), engine, cpu, memoryMiB, diskBytes, trim: true };
     const isOwner = async (): Promise<boolean> => (await new Machines(services.nuwa).find(machine.name))?.owner === owner;
     this.disk = new Disk({ ...services, path: diskPath(machine), isOwner });
     const sandbox = Sandbox.open();
@@ -147,7 +147,7 @@ export class Run {
     ]);
     const serveDisk = async (bytes: () => number): Promise<string> => {
       await sandbox.listen('disk', (socket) => {
-        const device = { bytes: bytes(), read: disk.read.bind(disk), write: disk.write.bind(disk) };
+        const device = { bytes: bytes(), read: disk.read.bind(disk), write: disk.write.bind(disk), trim: disk.trim.bind(disk) };
         serveNbd(socket, device).catch((error) => disk.ended.aborted || log.warn({ error: messageOf(error) }, 'disk.connection_failed'));
       });
       return sandbox.at('disk');

@@ -243,6 +243,7 @@ export class RandomChunkWriter {
         this.#place = await this.#owner.allocate(this.#index);
         return;
       }
+      await this.#pardonRestarted(place);
       for (const [node, { guilty }] of this.#accused) {
         context.failures.note(node, context.clock.monotonicMs());
         if (!guilty) this.#owner.suspect(node);
@@ -272,6 +273,15 @@ export class RandomChunkWriter {
       if (hasCode(failure, 'ESTALE', 'ENOENT')) this.#owner.failed(failure);
       throw failure;
     }
+  }
+
+  /** A server that is back at another address keeps its replica. The master checks that it is complete. */
+  async #pardonRestarted(place: RandomPlace): Promise<void> {
+    const silent = place.replicas.filter(({ node }) => this.#accused.get(node)?.guilty === false);
+    if (silent.length === 0) return;
+    const { replicas } = await this.#owner.allocate(this.#index);
+    for (const { node, address } of silent)
+      if (replicas.some((now) => now.node === node && now.address !== undefined && now.address !== address)) this.#accused.delete(node);
   }
 
   /**

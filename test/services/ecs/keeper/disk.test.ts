@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
+import { DISK_CHUNK_BYTES } from '../../../../services/ecs/contract.ts';
 import { Disk } from '../../../../services/ecs/keeper/disk.ts';
 import type { PanguClient } from '../../../../services/pangu/contract.ts';
 import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
@@ -108,4 +109,24 @@ test('a guest that arrives can read while another one writes', async () => {
   await a.take();
   await a.disk.write(BYTES - 1, Buffer.of(7));
   expect(await keeper('b').disk.read(BYTES - 1, 3)).toEqual(Buffer.of(7, 0, 0));
+});
+
+test('a trim frees the chunks within its range, zeroes the rest of it, and creates no chunk', async () => {
+  const [path, CHUNK] = ['/trimmed', DISK_CHUNK_BYTES];
+  await (await cluster.pangu.open(path, 'wx', { kind: 'random', replicas: 1, chunkBytes: CHUNK })).close();
+  const disk = new Disk({ path, connect: () => cluster.clientOn(), isOwner: async () => true, onRequest() {}, log: silentLogger });
+  onTestFinished(() => disk.close());
+  await disk.acquire();
+  await disk.growTo(5 * CHUNK);
+  const places = [CHUNK - 8, CHUNK - 4, CHUNK, 2 * CHUNK - 4, 2 * CHUNK, 2 * CHUNK + 4];
+  for (const position of places) await disk.write(position, Buffer.from('data'));
+  const contents = () => Promise.all(places.map(async (position) => (await disk.read(position, 4)).toString().replaceAll('\0', '.')));
+
+  await disk.trim(CHUNK - 4, CHUNK + 8);
+  await disk.trim(3 * CHUNK + 512, 10 * CHUNK);
+  expect(await contents()).toEqual(['data', '....', '....', '....', '....', 'data']);
+  expect((await cluster.pangu.locate(path)).map(({ offset }) => offset / CHUNK)).toEqual([0, 2]);
+
+  await disk.write(CHUNK, Buffer.from('anew'));
+  expect(await contents()).toEqual(['data', '....', 'anew', '....', '....', 'data']);
 });

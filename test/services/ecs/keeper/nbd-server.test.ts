@@ -22,6 +22,7 @@ async function serve(more: Partial<BlockDevice> = {}) {
     bytes: BYTES,
     read: async (position, length) => Buffer.from(data.subarray(position, position + length)),
     write: async (position, bytes) => void bytes.copy(data, position),
+    trim: async (position, length) => void data.fill(0, position, position + length),
     ...more,
   };
   const server = createServer({ allowHalfOpen: true }, (socket) => {
@@ -63,10 +64,13 @@ test.skipIf(skipWithout('qemu-io', 'the NBD server with QEMU as its client'))(
       'aio_flush',
       'read -P 1 1 4194303',
       'read -P 3 5M 3M',
+      'discard 1M 1M',
+      'read -P 0 1M 1M',
     ];
     const { stdout } = await promisify(execFile)('qemu-io', [
       '-f',
       'raw',
+      '--discard=unmap',
       ...commands.flatMap((each) => ['-c', each]),
       `nbd+unix:///?socket=${path}`,
     ]);
