@@ -30,7 +30,8 @@ export interface LogEnd {
 
 /** `toldLength`: the length that masters know to be acknowledged. */
 export function endOfLog(toldLength: number, replicas: readonly FoundReplica[]): LogEnd {
-  const settledLength = Math.max(toldLength, ...replicas.map((replica) => replica.settledLength ?? 0));
+  const lastBatchStart = Math.max(0, ...replicas.map((replica) => replica.settledLength ?? 0));
+  const settledLength = Math.max(toldLength, lastBatchStart);
   const sound = replicas.filter(({ length }) => length > 0 && length >= settledLength);
   const certain = sound.filter((replica) => replica.certain);
   const lost = sound.length === 0 && settledLength > 0;
@@ -40,7 +41,7 @@ export function endOfLog(toldLength: number, replicas: readonly FoundReplica[]):
   return {
     length,
     whole: length === 0 ? [] : nodes((other) => other >= length),
-    short: nodes((other) => other < length && other > 0 && other >= settledLength),
+    short: nodes((other) => other < length && other > 0 && other >= lastBatchStart),
     ...(lost ? { unsure: 'lost' } : sound.length > 0 && certain.length === 0 ? { unsure: 'lastBatch' } : {}),
   };
 }

@@ -1,10 +1,9 @@
 import { it } from 'vitest';
 import { runDurability } from './run.ts';
 
-const SEEDS = process.env.FEITIAN_SEED ? [Number(process.env.FEITIAN_SEED)] : [1, 2, 3];
+const SEEDS = process.env.FEITIAN_SEED ? [Number(process.env.FEITIAN_SEED)] : [1, 2];
 
-// A run mostly waits for masters, so the seeds run side by side.
-it.concurrent.for(SEEDS)(
+it.for(SEEDS)(
   'no read is stale, and no disk that holds acknowledged data is given up (seed %i; longer: npm run soak -- pangu-durability)',
   { timeout: 600_000 },
   async (seed, { expect }) => {

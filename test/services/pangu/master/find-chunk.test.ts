@@ -35,7 +35,7 @@ test('a chunk is found with a ticket to read it, also when its file is gone, unt
   );
   await db.execute(sql`delete from pangu.chunks`);
   const left = await findChunk({ chunk }, call);
-  expect(left).toEqual({ chunk, version: 0, ticket: expect.any(String), replicas: expect.any(Array) });
+  expect(left).toEqual({ chunk, version: 0, stamp: 0, ticket: expect.any(String), replicas: expect.any(Array) });
   expect(left.replicas).toHaveLength(3);
 
   await db.execute(sql`delete from pangu.garbage`);
