@@ -29,7 +29,7 @@ const MISSING = `with schemas as (select oid, nspacl from pg_namespace where nsp
     where rolname = any (string_to_array($1, ' ')) and ${lacks('defaclacl', 'privilege')}
   union all select 2, format('grant usage on schema %s to ${READERS}', oid::regnamespace) from schemas where ${lacks('nspacl', `'usage'`)}
   union all select 2, format('grant select on %s to ${READERS}', oid::regclass) from pg_class
-    where (relnamespace in (select oid from schemas) or oid = 'pg_largeobject'::regclass and exists (select from pg_largeobject_metadata))
+    where (relnamespace in (select oid from schemas) or oid = 'pg_largeobject'::regclass)
       and relkind in ('r', 'p', 'v', 'm', 'f', 'S') and ${lacks('relacl', `'select'`)}
   order by step`;
 
