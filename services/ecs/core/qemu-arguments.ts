@@ -15,8 +15,8 @@ export interface QemuPaths {
 
 /** QEMU's named processors are slower to emulate, and on Intel's the guest would guard against Meltdown. */
 const X86_64_V2 = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt';
-/** RHEL 10 and its rebuilds need this level. QEMU emulates it since version 7.2, and leaves out what it lacks. */
-const X86_64_V3 = `${X86_64_V2},+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave`;
+/** RHEL 10 and its rebuilds need this level. QEMU emulates it since version 7.2, and leaves out what it lacks. Without `xsaveopt`, Linux can't turn on XSAVE there. */
+const X86_64_V3 = `${X86_64_V2},+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave,+xsaveopt`;
 /** Ends the model of an emulated vm. One without it was booted by an earlier version of Feitian, and keeps x86-64-v2 when it moves. */
 export const V3_MODEL_SUFFIX = ', x86-64-v3';
 
