@@ -205,6 +205,11 @@ test('cores have no clock, no randomness, no waiting of their own', () => {
   expect(found).toEqual([]);
 });
 
+test('keys are generated in one place, which avoids a deadlock of Node', () => {
+  const generating = sources.filter((path) => !path.startsWith('test/') && /\bgenerateKeyPair(Sync)?\b/.test(readSource(ROOT, path)));
+  expect(generating).toEqual(['services/zhongkui/keys/generate-key.ts']);
+});
+
 test('nothing is left as a note to do later', () => {
   const note = new RegExp(`\\b(${['TO', 'DO'].join('')}|${['FIX', 'ME'].join('')})\\b`);
   const texts = files.filter((path) => /\.(m?ts|md|json|ya?ml|py|sh)$/.test(path) && !path.includes('/histories/'));

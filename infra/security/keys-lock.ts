@@ -21,8 +21,11 @@ export async function inKeys<T>(directory: string, change: () => Promise<T>): Pr
   for (;;) {
     const outcome = await acquireLock(path);
     if (outcome.acquired) break;
-    if (performance.now() > untilMs)
-      throw new ClusterError('KeysBusy', `process ${outcome.holder.pid} has been changing the keys in ${directory} for a minute`);
+    if (performance.now() > untilMs) {
+      const { pid } = outcome.holder;
+      const advice = `If it hangs, end it with "kill -KILL ${pid}", which frees the lock`;
+      throw new ClusterError('KeysBusy', `process ${pid} has been changing the keys in ${directory} for a minute. ${advice}`);
+    }
     await delay(LOOK_AGAIN_MS * (1 + Math.random()));
   }
   try {

@@ -1,6 +1,6 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode } from '../base/errors.ts';
+import { hasCode, unless } from '../base/errors.ts';
 import { type Capability, ZhongkuiError } from './contract.ts';
 import { formatCapability } from './core/capability.ts';
 import { timeRefusal } from './core/grant.ts';
@@ -80,10 +80,7 @@ export async function openIssuer(keys: KeyDirectory): Promise<Issuer> {
 /** Opens the issuer, and creates it the first time. */
 export async function ensureIssuer(keys: KeyDirectory, cluster: string): Promise<Issuer> {
   await mkdir(keys.path, { recursive: true, mode: 0o700 });
-  await writeKeyFile(keys.issuerFile, { keyPair: createKeyPair() }, { fresh: true }).catch((error: unknown) => {
-    if (!hasCode(error, 'KeyExists')) throw error;
-  });
-  const { keyPair } = await readKeyFile(keys.issuerFile);
+  const { keyPair } = await ensureKeyFile(keys.issuerFile);
   const trust = await readTrustFile(keys.trustFile).catch((error: unknown) => {
     // The process may have stopped between creating the key and this file, or the file was never created.
     if (!hasCode(error, 'NoSuchKey')) throw error;
@@ -92,6 +89,14 @@ export async function ensureIssuer(keys: KeyDirectory, cluster: string): Promise
   else if (trust.cluster !== cluster)
     throw new ZhongkuiError('KeyExists', `the keys in ${keys.path} are those of cluster ${trust.cluster}, not of ${cluster}`);
   return openIssuer(keys);
+}
+
+/** Reads a key file, and creates it if it is missing. If two processes do so at once, both get the key of the first. */
+async function ensureKeyFile(file: string): Promise<KeyFile> {
+  const found = await readKeyFile(file).catch(unless('NoSuchKey'));
+  if (found) return found;
+  await writeKeyFile(file, { keyPair: createKeyPair() }, { fresh: true }).catch(unless('KeyExists'));
+  return await readKeyFile(file);
 }
 
 export interface Ensured {
@@ -106,10 +111,7 @@ export interface Ensured {
  * token, so it is replaced by a new key. Call it before each start of a process.
  */
 export async function ensureIdentity(issuer: Issuer, file: string, wanted: Omit<IssueOptions, 'holder'>, nowMs: number): Promise<Ensured> {
-  await writeKeyFile(file, { keyPair: createKeyPair() }, { fresh: true }).catch((error: unknown) => {
-    if (!hasCode(error, 'KeyExists')) throw error;
-  });
-  const found = await readKeyFile(file);
+  const found = await ensureKeyFile(file);
   const { fingerprint } = found.keyPair;
   const replaced = await isRevoked(issuer, fingerprint);
   if (!replaced && (await isAsWanted(found, issuer, wanted, nowMs))) return { file };

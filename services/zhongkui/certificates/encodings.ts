@@ -2,11 +2,12 @@
  * Functions for keys, names and certificates that need only Node. They are separate from the certificate library (x509.ts), which takes 0.1 s to load.
  * Processes that only use an existing certificate do not need the library.
  */
-import { createHash, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { createHash, createPublicKey, type KeyObject } from 'node:crypto';
 import { isIP, SocketAddress } from 'node:net';
+import { generatePrivateKey } from '../keys/generate-key.ts';
 
 export function newPrivateKeyPem(): string {
-  return generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+  return generatePrivateKey('P-256').export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 
 export function spkiOf(key: KeyObject): Buffer {

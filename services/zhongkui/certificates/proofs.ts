@@ -1,5 +1,6 @@
-import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
+import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import type { CertificateAnswer, JoinRequest, RenewRequest } from '../join-contract.ts';
+import { generatePrivateKey } from '../keys/generate-key.ts';
 
 /**
  * The texts that are signed to get a certificate. Each starts with its purpose and contains the length of each part, so that a signature can't be reused for
@@ -31,9 +32,9 @@ const SEED_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
 const PUBLIC_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
 
 export function newJoinSecret(): { secret: string; key: string } {
-  const { privateKey, publicKey } = generateKeyPairSync('ed25519');
+  const privateKey = generatePrivateKey('ed25519');
   const seed = privateKey.export({ type: 'pkcs8', format: 'der' }).subarray(SEED_PREFIX.length);
-  const point = publicKey.export({ type: 'spki', format: 'der' }).subarray(PUBLIC_PREFIX.length);
+  const point = createPublicKey(privateKey).export({ type: 'spki', format: 'der' }).subarray(PUBLIC_PREFIX.length);
   return { secret: seed.toString('base64url'), key: point.toString('base64url') };
 }
 

@@ -1,5 +1,6 @@
-import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { ZhongkuiError } from '../contract.ts';
+import { generatePrivateKey } from './generate-key.ts';
 
 /** An Ed25519 public key (RFC 8032). No other key type is supported. */
 export interface PublicKey {
@@ -17,8 +18,7 @@ export interface KeyPair extends PublicKey {
 /** Creates a key pair. Its fingerprint never starts with a dash, because commands would take it for an option. One in 64 keys would, and is dropped. */
 export function createKeyPair(): KeyPair {
   for (;;) {
-    const { privateKey, publicKey } = generateKeyPairSync('ed25519');
-    const made = { ...publicKeyOf(publicKey), privateKey };
+    const made = keyPairOf(generatePrivateKey('ed25519'));
     if (!made.fingerprint.startsWith('-')) return made;
   }
 }
@@ -29,8 +29,7 @@ export function formatPrivateKey({ privateKey }: KeyPair): string {
 }
 
 export function parsePrivateKey(pem: string): KeyPair {
-  const privateKey = reading('no private key in PEM', () => createPrivateKey(pem));
-  return { ...publicKeyOf(createPublicKey(privateKey)), privateKey };
+  return keyPairOf(reading('no private key in PEM', () => createPrivateKey(pem)));
 }
 
 export function formatPublicKey({ key }: PublicKey): string {
@@ -56,6 +55,8 @@ export function publicKeyFromX(x: string): PublicKey {
 export function fingerprintOf(x: string): string {
   return createHash('sha256').update(`{"crv":"Ed25519","kty":"OKP","x":"${x}"}`).digest('base64url');
 }
+
+const keyPairOf = (privateKey: KeyObject): KeyPair => ({ ...publicKeyOf(createPublicKey(privateKey)), privateKey });
 
 function publicKeyOf(key: KeyObject): PublicKey {
   if (key.asymmetricKeyType !== 'ed25519')

@@ -1,3 +1,4 @@
+import { createHook } from 'node:async_hooks';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -44,6 +45,19 @@ test('an identity stays as it is while it has what is wanted, and gets a new tok
   const records = await keys.store.list();
   expect(records).toHaveLength(5);
   expect(JSON.stringify(records)).not.toContain(first.token.split('.')[2]);
+});
+
+test('no key is generated for files that exist', async () => {
+  const keys = keyDirectory(join(dir, 'keys'));
+  const generated = async (): Promise<number> => {
+    let count = 0;
+    const hook = createHook({ init: (_id, type) => void (type === 'KEYPAIRGENREQUEST' && count++) }).enable();
+    await ensureIdentity(await ensureIssuer(keys, 'local'), keys.fileOf(wanted.name), wanted, NOW_MS);
+    hook.disable();
+    return count;
+  };
+  expect(await generated()).toBeGreaterThanOrEqual(2);
+  expect(await generated()).toBe(0);
 });
 
 test('two that ensure the issuer at once have the same one', async () => {
