@@ -8,6 +8,7 @@ export const CLUSTER_CODES = [
   'StartFailed', // a step of the start failed; details.step, details.log
   'PartsDiffer', // the database, Nuwa, Temporal and the disks do not belong together; details.parts
   'NotRunning', // no cluster in this directory
+  'LauncherHangs', // the launcher is alive, but does not answer
   'UnknownProcess', // no such role (on such a node) in this cluster
   'UnknownNode',
   'KeysBusy', // another process has been changing the keys for too long

@@ -5,9 +5,12 @@
 import { chmod, rm } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
-import { FeitianError, messageOf } from '../../services/base/errors.ts';
+import { FeitianError, messageOf, unless } from '../../services/base/errors.ts';
+import { lockHolder } from '../../services/base/file-lock.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
+import { layoutOf } from './layout.ts';
 import { isWrittenByHand } from './written-by-hand.ts';
 
 /** `of`: the node, or the instance of a role that has several. */
@@ -83,10 +86,48 @@ async function answer(line: string, handle: (request: ControlRequest) => Promise
   }
 }
 
-/** Errors: NotRunning if no launcher answers; otherwise the launcher's own errors. */
+/** A launcher answers `status` from its memory, so on a busy machine too this is ample. */
+const STATUS_MS_MAX = 10_000;
+/** Longer, because a failed health check ends other work, such as a start. */
+const HEALTH_CHECK_MS_MAX = 30_000;
+const HEALTH_CHECK_EVERY_MS = 5_000;
+
+/** Errors: NotRunning if there is no launcher; LauncherHangs; otherwise the launcher's own errors. */
 export function askControl(path: string, request: ControlQuestion): Promise<unknown> {
+  if (request.method === 'status') return askStatus(path, STATUS_MS_MAX);
+  return unlessLauncherHangs(path, (signal) => send(path, request, signal));
+}
+
+/** Waits for `work`, which may take long, and checks meanwhile that the launcher still answers. Errors: LauncherHangs. */
+export async function unlessLauncherHangs<T>(path: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const ended = new AbortController();
+  const check = async (): Promise<never> => {
+    for (;;) {
+      await delay(HEALTH_CHECK_EVERY_MS, undefined, { signal: ended.signal });
+      // A launcher does not listen at the very start and end of its life.
+      await askStatus(path, HEALTH_CHECK_MS_MAX, ended.signal).catch(unless('NotRunning'));
+    }
+  };
+  return await Promise.race([work(ended.signal), check()]).finally(() => ended.abort());
+}
+
+async function askStatus(path: string, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
+  const ended = new AbortController();
+  const either = signal ? AbortSignal.any([signal, ended.signal]) : ended.signal;
+  const timeOut = async (): Promise<never> => {
+    // In steps, so that the time does not count during which this process was suspended too.
+    for (let ms = 0; ms < timeoutMs; ms += 1_000) await delay(1_000, undefined, { signal: either });
+    const holder = await lockHolder(layoutOf(dirname(path)).lockFile);
+    const pid = holder?.pid ?? 'PID';
+    const what = `the launcher (process ${pid}) hangs: it has not answered for ${timeoutMs / 1_000} s, so nothing restarts the cluster's processes`;
+    throw new ClusterError('LauncherHangs', `${what}. End it with "kill -KILL ${pid}"; "feitian up" then starts another one`);
+  };
+  return await Promise.race([send(path, { method: 'status' }, either), timeOut()]).finally(() => ended.abort());
+}
+
+function send(path: string, request: ControlQuestion, signal: AbortSignal): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const socket = connect(path);
+    const socket = connect({ path, signal });
     const absent = (cause?: unknown) => reject(new ClusterError('NotRunning', whyAbsent(path), { cause }));
     socket.once('error', absent);
     socket.once('close', () => absent());

@@ -8,13 +8,13 @@ import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { hasCode } from '../../services/base/errors.ts';
+import { hasCode, unless } from '../../services/base/errors.ts';
 import { acquireLock, lockHolder } from '../../services/base/file-lock.ts';
 import { isSameProcess, type ProcessIdentity, sendSignal } from '../../services/base/process.ts';
 import { lastLines } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 import { type ClusterInfo, readClusterInfo } from './cluster-file.ts';
-import { askControl } from './control.ts';
+import { askControl, unlessLauncherHangs } from './control.ts';
 import { checkUsable } from './directory-contents.ts';
 import type { ClusterStatus, LauncherEvent, ProcessStatus, Step } from './events.ts';
 import { keepOutOfGit } from './ignore-file.ts';
@@ -49,7 +49,7 @@ export interface ClusterHandle {
   readonly info: ClusterInfo;
   /** Reads cluster.json again. */
   refresh(): Promise<ClusterInfo>;
-  /** This and all following methods can fail with NotRunning. */
+  /** This and all following methods can fail with NotRunning and LauncherHangs. */
   status(): Promise<ClusterStatus>;
   /**
    * Kills a process with SIGKILL; the launcher restarts it. Resolves when it is dead. @param of its node or instance @returns the pid it had, if
@@ -72,7 +72,7 @@ export interface ClusterHandle {
 
 const ENTRY = fileURLToPath(new URL('../bin/feitian.mjs', import.meta.url));
 
-/** Starts a cluster, or returns the one that is already running in that directory. Errors: StartFailed (details: step, log, tail), BadConfig. */
+/** Starts a cluster, or returns the one that is already running in that directory. Errors: StartFailed (details: step, log, tail), BadConfig, LauncherHangs. */
 export async function startCluster(options: StartOptions = {}): Promise<ClusterHandle> {
   const { dir: given, onStep, signal, env, ...rest } = options;
   const dir = clusterDirectory(given);
@@ -86,7 +86,8 @@ export async function startCluster(options: StartOptions = {}): Promise<ClusterH
     const launcher = await spawnLauncher(dir, { dir, shape }, env);
     // The launcher stops everything when this channel closes.
     const giveUp = (): void => void (launcher.connected && launcher.disconnect());
-    const occupied = (await firstOutcome(launcher, dir, { onStep, signal, giveUp })) === 'occupied';
+    const outcome = () => firstOutcome(launcher, dir, { onStep, signal, giveUp });
+    const occupied = (await unlessLauncherHangs(layoutOf(dir).controlSocket, outcome)) === 'occupied';
     const info = occupied ? await infoOfOthers(dir, signal) : await readClusterInfo(dir);
     if (info) return handleOf(dir, info, occupied);
   }
@@ -122,6 +123,7 @@ async function untilLauncherAnswers(dir: string): Promise<void> {
 async function infoOfOthers(dir: string, signal: AbortSignal | undefined): Promise<ClusterInfo | undefined> {
   const { controlSocket, lockFile } = layoutOf(dir);
   try {
+    await askControl(controlSocket, { method: 'status' }); // fails sooner if that launcher hangs
     await askControl(controlSocket, { method: 'awaitReady' });
     return await readClusterInfo(dir);
   } catch (error) {
@@ -146,10 +148,15 @@ async function knownName(dir: string): Promise<string | undefined> {
   }
 }
 
-/** Returns a running cluster. Errors: NotRunning. */
+/** Returns a running cluster. Errors: NotRunning; LauncherHangs, if that is why the cluster has not become ready. */
 export async function attachCluster(given?: string): Promise<ClusterHandle> {
   const dir = clusterDirectory(given);
-  return handleOf(dir, await readClusterInfo(dir), true);
+  const info = await readClusterInfo(dir).catch(async (error: unknown) => {
+    const { lockFile, controlSocket } = layoutOf(dir);
+    if (await lockHolder(lockFile)) await askControl(controlSocket, { method: 'status' }).catch(unless('NotRunning'));
+    throw error;
+  });
+  return handleOf(dir, info, true);
 }
 
 function handleOf(dir: string, info: ClusterInfo, wasUp: boolean): ClusterHandle {
@@ -267,6 +274,7 @@ async function stopLauncher(controlSocket: string, launcher: ProcessIdentity): P
   const untilMs = performance.now() + STOP_MS_MAX;
   const alive = () => isSameProcess(launcher.pid, launcher.startTime);
   const asked = askControl(controlSocket, { method: 'stop' }).catch((error) => {
+    if (hasCode(error, 'LauncherHangs')) return void sendSignal(launcher.pid, 'SIGKILL');
     // The launcher has exited, or does not listen yet. Then the signal has the same effect.
     if (!hasCode(error, 'NotRunning')) throw error;
     sendSignal(launcher.pid, 'SIGTERM');

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts';
@@ -168,3 +168,22 @@ case "$*" in
   *) echo "the disk is on strike" >&2; exit 3;;
 esac
 `;
+
+test('a launcher that hangs is named by status and health, and `down` ends it and its cluster', async () => {
+  const dir = await newPlace();
+  expect(await feitian(['up', ...SMALL, '--dir', dir])).toMatchObject({ code: 0 });
+  const record = await recordOf(dir);
+  const { pid } = (await lockHolder(layoutOf(dir).lockFile))!;
+  process.kill(pid, 'SIGSTOP');
+  const hangs = expect.stringContaining(`the launcher (process ${pid}) hangs`);
+  const [status, health] = await Promise.all([feitian(['status', '--dir', dir]), feitian(['health', '--dir', dir])]);
+  expect(status).toMatchObject({ code: 1, stderr: hangs, stdout: expect.stringContaining('unsupervised') });
+  expect([health.code, health.stdout + health.stderr]).toEqual([1, hangs]);
+
+  // As if it had hung before the cluster was ready.
+  await rm(layoutOf(dir).clusterFile);
+  const [early, up] = await Promise.all([feitian(['status', '--dir', dir]), feitian(['up', '--dir', dir])]);
+  for (const each of [early, up]) expect(each).toMatchObject({ code: 1, stderr: hangs });
+  expect(await feitian(['down', '--dir', dir])).toMatchObject({ code: 0 });
+  expect(await leftOf(dir, record)).toEqual([]);
+});

@@ -85,7 +85,7 @@ async function askLauncher(cluster: ClusterHandle): Promise<Pick<ClusterStatus, 
   try {
     return await cluster.status();
   } catch (error) {
-    if (!hasCode(error, 'NotRunning')) throw error;
+    if (!hasCode(error, 'NotRunning', 'LauncherHangs')) throw error;
     process.stderr.write(`feitian: ${messageOf(error)}\n`);
     process.exitCode = 1;
     return await withoutLauncher(cluster.dir, cluster.info);

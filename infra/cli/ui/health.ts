@@ -95,7 +95,7 @@ async function ofProcesses(dir: string): Promise<HealthProblem[]> {
         advice: `read ${log}`,
       }));
   } catch (error) {
-    if (!hasCode(error, 'NotRunning')) throw error;
+    if (!hasCode(error, 'NotRunning', 'LauncherHangs')) throw error;
     return [see(messageOf(error), 'status')];
   }
 }
