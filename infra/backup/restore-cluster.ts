@@ -6,11 +6,11 @@
  * `feitian up` refuses the directory.
  *
  * The new cluster is independent of the original's processes: Nuwa is a new group with its own ports, and its fencing tokens are higher than all
- * old ones.
+ * old ones. Its schedules and workflows are paused, because the original may still run them.
  */
 
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { assertStore, BackupError, findSets, gunzipped, openStore } from '../../services/backup/client.ts';
@@ -25,14 +25,19 @@ import { contentsOf, isMountPoint } from '../cluster/mount-point.ts';
 import { removePlacedData } from '../cluster/postgres-place.ts';
 import { writePrivateFile } from '../cluster/private-file.ts';
 import { removeTree } from '../cluster/remove-tree.ts';
+import { settledNamespace } from '../cluster/temporal.ts';
 import { isWrittenByHand } from '../cluster/written-by-hand.ts';
+import { migrateDatabase } from '../database.ts';
 import { ClusterError } from '../errors.ts';
 import { describeRestored, planMoment, restoreMoment } from './archive/restore.ts';
+import { TEMPORAL_FILES } from './copy-temporal.ts';
 import { assertNoTables, loadDatabase } from './load-database.ts';
+import { type PauseOutcome, pauseWork } from './pause-work.ts';
 import { restoreFiles } from './restore-files.ts';
 import { restoreNuwa } from './restore-nuwa.ts';
 import { RESTORING, writeRestored } from './restored-file.ts';
 import { withDatabase } from './scratch-postgres.ts';
+import { withScratchTemporal } from './scratch-temporal.ts';
 import { writeStored } from './write-stored.ts';
 
 export interface RestoreOptions {
@@ -80,10 +85,13 @@ const STEPS: Record<string, (restoring: Restoring) => Promise<string>> = {
   files: restoreFiles,
 };
 
+/** In the scratch directory: what the step `temporal` has paused, for the run that finishes the restore. */
+const PAUSED = 'paused.json';
+
 const stateSchema = z.object({ set: z.string(), done: z.array(z.string()) });
 
 /** Errors: BadConfig (the directory is in use), BadStore, Damaged. */
-export async function restoreCluster(options: RestoreOptions): Promise<Manifest> {
+export async function restoreCluster(options: RestoreOptions): Promise<{ manifest: Manifest; paused: PauseOutcome | undefined }> {
   const { from, set, dir, onStep, moment, databaseUrl } = options;
   const store = openStore(from);
   const manifest = await chooseSet(store, set, moment);
@@ -108,9 +116,11 @@ export async function restoreCluster(options: RestoreOptions): Promise<Manifest>
   }
   // The new cluster may run next to the original, so it gets a new storage id.
   acceptParts(layoutOf(dir));
-  writeRestored(dir, { set: manifest.set, from, at: new Date().toISOString() });
+  const paused: PauseOutcome | undefined = await readFile(join(scratch, PAUSED), 'utf8').then(JSON.parse, () => undefined);
+  const usesWorkflowPause = paused !== undefined && paused.workflows.length > 0;
+  writeRestored(dir, { set: manifest.set, from, at: new Date().toISOString(), expiryPaused: true, usesWorkflowPause });
   await rm(scratch, { recursive: true, force: true });
-  return manifest;
+  return { manifest, paused };
 }
 
 /** @param before only consider backups whose database is not newer. Errors: BadStore. */
@@ -166,17 +176,28 @@ async function restoreConfiguration({ store, manifest, dir, scratch }: Restoring
   return configuration.paths.join(', ');
 }
 
-async function restoreTemporal({ store, manifest, dir }: Restoring): Promise<string> {
+async function restoreTemporal({ store, manifest, dir, scratch }: Restoring): Promise<string> {
   const { temporal } = manifest.parts;
   const home = join(dir, 'temporal');
   await removeTree(home);
   if (isLeftOut(temporal)) return temporal.leftOut;
   await mkdir(home, { recursive: true, mode: 0o700 });
+  // A directory with a new name, because the server of a killed restore may still be closing its files.
+  const work = await mkdtemp(join(home, 'restoring-'));
   for (const file of temporal.files) {
     const name = file.name.slice(file.name.lastIndexOf('/') + 1).replace(/\.gz$/, '');
-    await writeStored(store, file, join(home, name), gunzipped);
+    await writeStored(store, file, join(work, name), gunzipped);
   }
-  return 'workflows will continue where they were';
+  // The clock of this machine can be behind the original's.
+  const startedAtMs = Math.max(Date.now(), Date.parse(manifest.endedAt));
+  const paused = await withScratchTemporal(work, layoutOf(dir).logOf('temporal'), (client) => {
+    settledNamespace(join(home, 'namespace'), client.options.namespace);
+    return pauseWork(client, startedAtMs);
+  });
+  for (const name of TEMPORAL_FILES) if (existsSync(join(work, name))) await rename(join(work, name), join(home, name));
+  await rm(work, { recursive: true });
+  writePrivateFile(join(scratch, PAUSED), JSON.stringify(paused));
+  return `${quantity(paused.schedules.length, 'schedule')} and ${quantity(paused.workflows.length, 'workflow')} paused`;
 }
 
 async function restoreDatabase({ store, manifest, dir, databaseUrl, checkTables = false, moment }: Restoring): Promise<string> {
@@ -186,7 +207,12 @@ async function restoreDatabase({ store, manifest, dir, databaseUrl, checkTables 
     await removePlacedData(path);
     await removeTree(path);
   }
-  if (moment !== undefined) return describeRestored(await restoreMoment({ clusterDir: dir, store, cluster: manifest.cluster, moment }));
+  if (moment !== undefined) {
+    const restored = await restoreMoment({ clusterDir: dir, store, cluster: manifest.cluster, moment });
+    // The moment can be from before an upgrade, and the next step needs today's tables.
+    await withDatabase({ dir, databaseUrl }, migrateDatabase);
+    return describeRestored(restored);
+  }
   await withDatabase({ dir, databaseUrl }, (url) => loadDatabase(url, store, postgres, { checkTables }));
   const rows = postgres.tables.reduce((sum, { rows }) => sum + rows, 0);
   return `${quantity(postgres.tables.length, 'table')}, ${quantity(rows, 'row')}${databaseUrl === undefined ? '' : ', into the database of FEITIAN_DATABASE_URL'}`;

@@ -29,6 +29,7 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
     const { db, close } = openDatabase(url, { connectionsMax: 2 });
     try {
       await settleRestored(db, stored());
+      await dropOriginalsNotices(db);
       if (isLeftOut(files)) return `not in the backup: ${files.leftOut}`;
       const torn = await useClonedDisks(db, manifest.set);
       const doubt = torn.length > 0 ? `; the disks of these machines may be damaged if they ran during the backup: ${torn.join(', ')}` : '';
@@ -51,6 +52,12 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
       await close();
     }
   });
+}
+
+/** The original sends its queued messages itself, and its alerts must not start remedies in the copy. */
+async function dropOriginalsNotices(db: Queryable): Promise<void> {
+  await db.execute(sql`delete from shennong.messages`);
+  await db.execute(sql`update shennong.anomalies set state = 'resolved', ends_at = now(), updated_at = now() where state = 'firing'`);
 }
 
 /**

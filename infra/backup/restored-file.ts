@@ -2,7 +2,7 @@
  * What a restore records in a cluster's directory.
  *
  *     restoring/          exists until the restore has finished; `feitian up` refuses the directory
- *     restored.json       which backup the cluster was restored from
+ *     restored.json       which backup the cluster was restored from, and whether expiry is still paused
  */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -14,20 +14,40 @@ import { ClusterError } from '../errors.ts';
 export const RESTORING = 'restoring';
 const RESTORED = 'restored.json';
 
-const restoredSchema = z.object({ set: z.string(), from: z.string(), at: z.iso.datetime() });
+const restoredSchema = z.object({
+  set: z.string(),
+  from: z.string(),
+  at: z.iso.datetime(),
+  expiryPaused: z.boolean().optional(),
+  /** Workflows were paused, so Temporal needs that feature to resume them. */
+  usesWorkflowPause: z.boolean().optional(),
+});
 type Restored = z.output<typeof restoredSchema>;
 
 export function writeRestored(dir: string, restored: Restored): void {
   writePrivateFile(join(dir, RESTORED), `${JSON.stringify(restored, undefined, 2)}\n`);
 }
 
-/** Undefined if the cluster was not restored. */
-export async function readRestored(dir: string): Promise<Restored | undefined> {
+/** Undefined if the cluster was not restored. Only a local cluster has a directory. */
+export async function readRestored(dir: string | undefined): Promise<Restored | undefined> {
+  if (!dir) return undefined;
   const text = await readFile(join(dir, RESTORED), 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw error;
   });
   return text === undefined ? undefined : restoredSchema.parse(JSON.parse(text));
+}
+
+/**
+ * Whether data past its time must stay: objects under lifecycle rules, items with a time to live, and the backups of removed databases. It can be what the cluster
+ * was restored for.
+ */
+export async function isExpiryPaused(dir: string | undefined): Promise<boolean> {
+  return (await readRestored(dir))?.expiryPaused === true;
+}
+
+export async function resumeExpiry(dir: string): Promise<void> {
+  writeRestored(dir, { ...(await readRestored(dir))!, expiryPaused: false });
 }
 
 /** Errors: BadConfig. */

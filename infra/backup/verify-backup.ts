@@ -64,7 +64,7 @@ export async function verifyBackup(options: {
   };
   try {
     // Loading also compares each table with its fingerprint.
-    const manifest = await restoreCluster({ ...options, dir, checkTables: true });
+    const { manifest } = await restoreCluster({ ...options, dir, checkTables: true });
     const start = () => {
       const started = startCluster({ dir, storageOnly: true, attached: true, env: OWN_SERVERS, signal: interrupted.signal });
       starting = started;

@@ -20,6 +20,7 @@ const GROUPS: Record<string, () => Promise<{ register(program: Command): void }>
   key: () => import('./commands/key.ts'),
   backup: () => import('./commands/backup.ts'),
   restore: () => import('./commands/restore.ts'),
+  restored: () => import('./commands/restored.ts'),
   events: () => import('./commands/events.ts'),
   oss: () => import('./commands/oss.ts'),
   ots: () => import('./commands/ots.ts'),

@@ -21,6 +21,7 @@ import type { StorageMark } from '../../services/pangu/core/storage-mark.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
 import { archiverStart } from '../backup/archive/archiver-process.ts';
 import { postgresSettings, readArchiveSettings } from '../backup/archive/settings.ts';
+import { readRestored } from '../backup/restored-file.ts';
 import { ClusterError } from '../errors.ts';
 import { type RoleName, roleOf } from '../roles.ts';
 import { ensureTemporalCli } from '../setup/temporal.ts';
@@ -60,6 +61,7 @@ import {
   settledNamespace,
   type TemporalPorts,
   temporalCommand,
+  WITH_WORKFLOW_PAUSE,
   writeTemporalMark,
 } from './temporal.ts';
 
@@ -346,10 +348,11 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
   for (const port of Object.values(own)) ports.add(port);
   const config: TemporalConfig = { address: `127.0.0.1:${own.grpc}`, namespace };
   const ui = `http://127.0.0.1:${own.ui}`;
+  const dynamicConfig = (await readRestored(layout.dir))?.usesWorkflowPause ? WITH_WORKFLOW_PAUSE : undefined;
   const work = async (): Promise<void> => {
     await start({
       role: 'temporal',
-      ...(await temporalCommand(cli.path, database, namespace, own)),
+      ...(await temporalCommand(cli.path, database, namespace, own, dynamicConfig)),
       // It asks for both, and does not start if neither /etc/passwd nor the environment has them.
       env: { USER: `${process.getuid!()}`, HOME: layout.dir, ...env },
       log: layout.logOf('temporal'),

@@ -34,6 +34,9 @@ export const DYNAMIC_CONFIG: Record<string, number> = {
   'history.visibilityProcessorMaxPollHostRPS': 5000,
 };
 
+/** For a cluster whose restore has paused workflows. Temporal calls the feature experimental, so other clusters leave it off. */
+export const WITH_WORKFLOW_PAUSE = { ...DYNAMIC_CONFIG, 'frontend.WorkflowPauseEnabled': true };
+
 /** `synchronous=1`: nothing is lost when the server is killed. A power loss may lose the last moments. */
 const PRAGMAS: Record<string, string | number> = { journal_mode: 'wal', synchronous: 1 };
 
@@ -47,12 +50,13 @@ export async function temporalCommand(
   databaseFile: string,
   namespace: string,
   ports: TemporalPorts,
+  dynamicConfig: Record<string, number | boolean> = DYNAMIC_CONFIG,
 ): Promise<{ command: string; args: string[] }> {
   const { stdout: help } = await runProgram(cli, ['server', 'start-dev', '--help'], { timeoutMs: 20_000 });
   const args = ['server', 'start-dev', '--ip', '127.0.0.1', '--db-filename', databaseFile, '--log-level', 'warn', '--log-format', 'json'];
   args.push('--port', `${ports.grpc}`, '--ui-port', `${ports.ui}`, '--http-port', `${ports.http}`, '--metrics-port', `${ports.metrics}`);
   if (namespace !== 'default') args.push('--namespace', namespace);
-  for (const [key, value] of Object.entries(DYNAMIC_CONFIG)) args.push('--dynamic-config-value', `${key}=${value}`);
+  for (const [key, value] of Object.entries(dynamicConfig)) args.push('--dynamic-config-value', `${key}=${value}`);
   for (const [name, value] of Object.entries(PRAGMAS)) args.push('--sqlite-pragma', `${name}=${value}`);
   for (const [name, type] of Object.entries(SEARCH_ATTRIBUTES)) args.push('--search-attribute', `${name}=${CLI_TYPE[type]}`);
   args.push(...OPTIONAL_FLAGS.filter((flag) => help.includes(flag)));
@@ -95,6 +99,13 @@ export async function readTemporalMark({ http }: Pick<TemporalPorts, 'http'>, na
   const { namespaceInfo } = (await reply.json()) as { namespaceInfo: { data?: Record<string, string> } };
   const text = namespaceInfo.data?.[MARK_KEY];
   return text === undefined ? undefined : storageMarkSchema.parse(JSON.parse(text));
+}
+
+/** The namespace of the cluster that this server belongs to. */
+export async function markedNamespace({ http }: Pick<TemporalPorts, 'http'>): Promise<string> {
+  const reply = await fetch(`http://127.0.0.1:${http}/cluster/namespaces?pageSize=1000`);
+  const { namespaces } = (await reply.json()) as { namespaces: { namespaceInfo: { name: string; data?: Record<string, string> } }[] };
+  return namespaces.find(({ namespaceInfo }) => namespaceInfo.data?.[MARK_KEY])?.namespaceInfo.name ?? 'default';
 }
 
 /** Writes the mark, and sets how long histories are kept. */

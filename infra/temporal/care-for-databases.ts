@@ -13,6 +13,7 @@ import { type Database, REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import { primaryOf } from '../../services/rds/core/goals.ts';
 import { DATABASE_METRICS } from '../../services/rds/metrics.ts';
 import { databaseWorkflowId } from '../../services/rds/work-contract.ts';
+import { readRestored } from '../backup/restored-file.ts';
 
 const LOOK_EVERY_MS = 15_000;
 /** Longer than a reboot, because a new standby must copy the whole database. A move that fails is tried again after the same time. */
@@ -65,8 +66,18 @@ export function createCareRound(care: Care): (nowMs: number) => Promise<void> {
       for (const database of databases) if (database.nodes.includes(node)) await move(database, node);
     }
 
+    const restored = await readRestored(process.env.FEITIAN_DIR);
+    if (restored?.expiryPaused) return;
     for (const database of await records.removed())
       if (nowMs - database.removedAtMs! > REMOVED_KEEP_MS)
-        await purgeDatabase(care, database).catch((error) => log.warn({ error, database: database.name }, 'rds.not_purged'));
+        await purgeDatabase(care, ownPartOf(database, restored?.at)).catch((error) =>
+          log.warn({ error, database: database.name }, 'rds.not_purged'),
+        );
   };
+}
+
+/** A restored cluster never deletes backups outside Pangu that the original made, because the original may still run that database. */
+function ownPartOf(database: Database, restoredAt: string | undefined): Database {
+  const isOriginals = restoredAt !== undefined && database.createdAtMs < Date.parse(restoredAt);
+  return isOriginals ? { ...database, backups: undefined } : database;
 }

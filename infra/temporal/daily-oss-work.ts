@@ -5,6 +5,7 @@ import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { OSS_WORKFLOWS, type ossWorkService } from '../../services/oss/work-contract.ts';
+import { isExpiryPaused } from '../backup/restored-file.ts';
 
 const ASK_MS = 10 * 60_000;
 
@@ -24,6 +25,7 @@ export function startDailyOssWork({
   const round = async (): Promise<void> => {
     const day = new Date().toISOString().slice(0, 10);
     for (const kind of (await ossWork.wanted({})).kinds) {
+      if (kind === 'lifecycle' && (await isExpiryPaused(process.env.FEITIAN_DIR))) continue;
       const workflowId = `oss-${kind}-${day}`;
       try {
         await client.workflow.start(OSS_WORKFLOWS[kind], {

@@ -13,6 +13,10 @@ export const JOB_WORKFLOW_TYPE = 'fuxiJob';
 const PREFIX = 'job-';
 const POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTHER', allow: 'ALLOW_ALL' } as const;
 
+/** The name of the job; undefined for any other schedule. */
+export const scheduledJob = ({ scheduleId, workflowType }: { scheduleId: string; workflowType: string }): string | undefined =>
+  workflowType === JOB_WORKFLOW_TYPE && scheduleId.startsWith(PREFIX) ? scheduleId.slice(PREFIX.length) : undefined;
+
 export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): ScheduleHandle => client.schedule.getHandle(PREFIX + name);
 
 /** @param document valid, and with a schedule */

@@ -5,6 +5,7 @@ import { FEITIAN_QUEUE, type WorkflowPort } from '../../services/fuxi/contract.t
 import type { QueryPort } from '../../services/odps/query-contract.ts';
 import { OTS_WORKFLOWS, type OtsWorkPort, otsWorkflowId } from '../../services/ots/work-contract.ts';
 import type { WorkflowCounter } from '../../services/shennong/contract.ts';
+import { isExpiryPaused, readRestored } from '../backup/restored-file.ts';
 import { connectClient } from './connect.ts';
 import { isRunning, OPEN } from './running-workflows.ts';
 import { startQuery } from './start-query.ts';
@@ -30,7 +31,10 @@ export async function createWorkflowPort(config: TemporalConfig): Promise<Port> 
     async listRunning(workflowType, phase) {
       const running = [];
       const query = `WorkflowType = '${workflowType}' AND ${OPEN}${phase ? ` AND FeitianPhase = '${phase}'` : ''}`;
-      for await (const { workflowId, runId } of client.workflow.list({ query })) running.push({ workflowId, runId });
+      // A run that a restore has paused holds nothing and cannot answer, and signals to it would fill its history.
+      const restored = await readRestored(process.env.FEITIAN_DIR);
+      for await (const { workflowId, runId, status, startTime } of client.workflow.list({ query }))
+        if (!(restored && status.name === 'PAUSED' && startTime < new Date(restored.at))) running.push({ workflowId, runId });
       return running;
     },
     isRunning: (workflowId, runId) => isRunning(client, workflowId, runId),
@@ -43,6 +47,7 @@ export async function createWorkflowPort(config: TemporalConfig): Promise<Port> 
     },
     startQuery: (workflowId, document) => startQuery(client, workflowId, document),
     async startOtsWork(kind, document) {
+      if (kind === 'expire' && (await isExpiryPaused(process.env.FEITIAN_DIR))) return;
       const workflowId = otsWorkflowId(kind, (document.task ?? document.table)!);
       await client.workflow.start(OTS_WORKFLOWS[kind], {
         taskQueue: FEITIAN_QUEUE,

@@ -31,9 +31,12 @@ describe('a backup of a whole cluster', () => {
     for (const [path, bytes] of files) await pangu.writeFile(path, bytes, { parents: true });
     await nuwa.create('/kept/here', Buffer.from('this'), { parents: true });
     const held = await nuwa.lock('/locks/one');
+    const gate = join(copies, 'backed-up');
     const document = {
       name: 'slow',
-      tasks: { copy: { run: { command: ['sh', '-c', 'cat; sleep 3'] }, resources: { cpu: 0.5, memoryMiB: 64 } } },
+      tasks: {
+        copy: { run: { command: ['sh', '-c', `cat; until [ -e ${gate} ]; do sleep 0.1; done`] }, resources: { cpu: 0.5, memoryMiB: 64 } },
+      },
       pipes: [
         { source: { filePattern: 'pangu://local/in/**' }, destination: { accessPoint: 'copy:input' } },
         { source: { accessPoint: 'copy:output' }, destination: { filePattern: 'pangu://local/out/slow/' } },
@@ -52,6 +55,7 @@ describe('a backup of a whole cluster', () => {
     const backup = await feitian(['backup', store, '--json', '--dir', original.dir]);
     over.abort();
     await busy;
+    await writeFile(gate, '');
     expect(backup).toMatchObject({ code: 0 });
     const { result, progress } = JSON.parse(backup.stdout);
     expect(progress.parts.files.summary).toMatch(/^[\d,]+ chunks?$/);
@@ -76,6 +80,8 @@ describe('a backup of a whole cluster', () => {
       expect(await restored.temporal.workflow.getHandle('cluster-backup').result()).toMatchObject({ outcome: 'restored', set: result.set });
       // Its holder is not in this cluster, so the lock can be had once his session has expired, under a higher token.
       expect((await restored.nuwa.lock('/locks/one')).token).toBeGreaterThan(held.token);
+      expect((await restored.temporal.workflow.getHandle('slow').describe()).status.name).toBe('PAUSED');
+      expect(await feitian(['restored', 'resume', 'slow', '--dir', dir])).toMatchObject({ code: 0 });
       await resultOf(restored.temporal.workflow.getHandle('slow'));
       expect(await outputLines(restored.pangu, '/out/slow')).toEqual(sortedLines([...files.values()]));
       expect((await feitian(['fs', 'fsck', '--deep', '--dir', dir])).stdout).toContain('clean');

@@ -47,11 +47,11 @@ export function registerCron(app: Command): void {
       if (options.json) return printJson(schedules);
       if (schedules.length === 0) return print('there are no commands that run at certain times');
       const columns = [{ title: 'id' }, { title: 'schedule' }, { title: 'command' }, { title: 'next' }, { title: 'last job' }] as const;
-      const rows = schedules.map(({ id, cron, command, next, last }) => [
+      const rows = schedules.map(({ id, cron, command, next, paused, last }) => [
         id,
         cron,
         shellWords(command),
-        next ? formatTime(Date.parse(next)) : '',
+        paused ? 'paused' : next ? formatTime(Date.parse(next)) : '',
         last ?? '',
       ]);
       print(renderTable(columns, rows));

@@ -13,13 +13,15 @@ import {
   scheduleHandle,
   timesWithoutRun,
 } from '../../temporal/job-schedules.ts';
+import { isPausedByRestore, resumeSchedule } from '../../temporal/paused-work.ts';
 import { runStatus } from '../../temporal/running-workflows.ts';
-import { asTyped, UsageError } from '../ui/action.ts';
+import { asTyped, say, UsageError } from '../ui/action.ts';
 import { clusterIn, inCluster } from '../ui/cluster.ts';
 import { followJob } from '../ui/follow-job.ts';
 import type { Completing } from '../ui/job-document.ts';
 import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from '../ui/job-values.ts';
 import { assertMaySteer, steeredSchedule } from '../ui/may-steer.ts';
+import { LEFT_OUT_SINCE_BACKUP } from '../ui/paused-view.ts';
 import { assertTakesSchedules, runnableSchedule } from '../ui/runnable-schedule.ts';
 import { backfillCommand, describeSchedule, type ShownSchedule, scheduleTable, shownSchedule } from '../ui/schedule-view.ts';
 import { sendJob } from '../ui/send-job.ts';
@@ -101,9 +103,9 @@ export function registerSchedules(job: Command): void {
     async (at, name: string) => {
       const schedule = await runnableSchedule(at, name);
       if (!schedule.described.state.paused) return shownSchedule(schedule);
-      await tellLeftOut(at.client, schedule);
-      // Unlike `unpause`, an update is dated, so `feitian health` can tell what was left out on purpose.
-      await scheduleHandle(at.client, name).update((before) => ({ ...before, state: { paused: false } }));
+      if (isPausedByRestore(schedule.described.state)) say(`feitian: ${LEFT_OUT_SINCE_BACKUP}`);
+      else await tellLeftOut(at.client, schedule);
+      await resumeSchedule(at.client, schedule.described.scheduleId);
       return shownSchedule((await findSchedule(at.client, name))!);
     },
     describeSchedule,

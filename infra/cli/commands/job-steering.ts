@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import { pausedWorkflow, resumeWorkflow } from '../../temporal/paused-work.ts';
 import { wholeNumber } from '../ui/arguments.ts';
 import { documentOf, existingJob } from '../ui/existing-job.ts';
 import { sendUpdate } from '../ui/follow-workflow.ts';
@@ -51,6 +52,10 @@ const update = (name: string) =>
       const run = await existingJob(client, id);
       const { runId } = run;
       await assertMaySteer(cluster, id, await documentOf(client, run));
+      if (run.status.name === 'PAUSED' && name === 'resume' && args[0] === undefined) {
+        const paused = await pausedWorkflow(client, id);
+        if (paused) await resumeWorkflow(client, paused);
+      }
       const handle = client.workflow.getHandle(id, runId);
       const given = args.filter((each) => each !== undefined);
       await sendUpdate(handle, name, given).catch((error: Error) => {

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
 import type { Decision } from '../../../services/fuxi/contract.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
+import { pausedWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { action, asTyped, printJson } from '../ui/action.ts';
 import { wholeNumber } from '../ui/arguments.ts';
@@ -87,7 +88,8 @@ export function register(program: Command): void {
         await assertMaySteer(cluster, id, run.type === FUXI_BACKFILL ? (document.job as Fields) : document);
         if (hasEnded(status.name)) throw new Error(`${id} has ended already (${status.name.toLowerCase()})`);
         const handle = client.workflow.getHandle(id);
-        await handle.cancel();
+        const paused = status.name === 'PAUSED' && (await pausedWorkflow(client, id));
+        await (paused ? terminateWorkflow(client, paused) : handle.cancel());
         if (wait) await handle.result().catch(() => {});
         return { id, runId, cancelled: true };
       },

@@ -11,6 +11,7 @@ import { UsageError } from '../ui/action.ts';
 import { type Told, textOf, told } from '../ui/answer.ts';
 import { clusterIn } from '../ui/cluster.ts';
 import { needs } from '../ui/needs.ts';
+import { describeExpiry, describePaused } from '../ui/paused-view.ts';
 import { formatBytes, formatCount, quantity } from '../ui/units.ts';
 import { makingVerb, type VerbOptions } from '../ui/verb.ts';
 import { stepLine } from './up.ts';
@@ -24,6 +25,9 @@ interface RestoreFlags extends VerbOptions {
   to?: string;
   database?: true;
 }
+
+const NOT_PAUSED =
+  "Temporal is not in this backup. If you restore its database too, pause its schedules and workflows before this cluster's workers start.";
 
 /** `feitian restore`: needs only the backup, nothing of the old cluster. */
 export function register(program: Command): void {
@@ -66,7 +70,7 @@ async function restore(place: string, flags: RestoreFlags): Promise<Told> {
     );
   if (flags.database) return moment === undefined ? await putDatabaseBack(from, flags) : await takeDatabaseBackTo(from, moment, flags);
   const { dir, backup, skipDamaged = false } = flags;
-  const manifest = await restoreCluster({
+  const { manifest, paused } = await restoreCluster({
     from,
     set: backup,
     dir: resolve(dir),
@@ -82,7 +86,16 @@ async function restore(place: string, flags: RestoreFlags): Promise<Told> {
   const text = [`${resolve(dir)}: the cluster ${cluster} as it was at ${asOf}. To start it:`, `  feitian up --dir ${dir}${name}`];
   if (isLeftOut(parts.files))
     text.push(`The bytes of files are not in this backup (${parts.files.leftOut}): the cluster only has their names.`);
-  return told(text.join('\n'), { dir: resolve(dir), set, cluster, endedAt });
+  const unpausable = (paused?.unpausable ?? []).map(
+    (id) => `${id} was running, and is terminated, because this version of Temporal cannot pause it`,
+  );
+  text.push(
+    'The original may still run, so services, machines and databases stay down until you start them.',
+    ...(paused ? describePaused(paused, dir) : [NOT_PAUSED]),
+    ...unpausable,
+    describeExpiry(dir),
+  );
+  return told(text.join('\n'), { dir: resolve(dir), set, cluster, endedAt, paused });
 }
 
 async function restoreTable(from: string, table: string, { dir, backup, as }: RestoreFlags): Promise<Told> {

@@ -16,6 +16,7 @@ import { describeMissingProcesses, describeSilent, silentProcesses } from '../ui
 import { describeMissingServices } from '../ui/missing-services.ts';
 import { asAddress, callingServers } from '../ui/nuwa.ts';
 import { askGroup, type GroupView, viewAsJson, viewOf } from '../ui/nuwa-group.ts';
+import { describeStillPaused } from '../ui/paused-view.ts';
 import { shownAddresses } from '../ui/shown-addresses.ts';
 import { renderTable, right } from '../ui/table.ts';
 import { formatMs, formatTime } from '../ui/units.ts';
@@ -25,7 +26,7 @@ export function register(program: Command): void {
   verb(
     program,
     'status',
-    'show the processes and addresses of the cluster, and what should run and does not; exit code 1 if it is not running, or if it rejects the key of a process or of this command',
+    'show the processes and addresses of the cluster, and what should run and does not; exit code 1 if it is not running, if its launcher hangs, or if it rejects the key of a process or of this command',
     'feitian status',
     'feitian status --json',
   ).answer(status, page);
@@ -59,7 +60,16 @@ async function status({ dir }: VerbOptions) {
   if (group.refusal !== undefined || (now === ELSEWHERE && group.leader === undefined)) process.exitCode = 1;
   const archive = await readArchive(cluster.dir);
   const known = group.leader === undefined || group.refusal !== undefined ? undefined : await askCluster(dir, now);
-  return { ...info, nuwa: { ...info.nuwa, ...viewAsJson(group) }, archive, dir: cluster.dir, ...now, ...known };
+  const paused = await describeStillPaused(cluster.dir);
+  return {
+    ...info,
+    ...(paused.length > 0 ? { paused } : {}),
+    nuwa: { ...info.nuwa, ...viewAsJson(group) },
+    archive,
+    dir: cluster.dir,
+    ...now,
+    ...known,
+  };
 }
 
 /** `registered`: only for a cluster without a launcher. */
@@ -173,7 +183,7 @@ function page(info: Awaited<ReturnType<typeof status>>): string {
   ];
   const addresses = places.filter(([, place]) => place !== undefined).map(([what, place]) => `${what.padEnd(10)} ${place}`);
   const table = info.state === 'elsewhere' ? info.registered && registeredTable(info.registered) : renderTable(COLUMNS, rows);
-  const missing = (info.missing ?? []).map((line) => pc.yellow(asTyped(line)));
+  const missing = [...(info.missing ?? []), ...(info.paused ?? [])].map((line) => pc.yellow(asTyped(line)));
   return [table, addresses.join('\n'), missing.join('\n')].filter(Boolean).join('\n\n');
 }
 

@@ -7,11 +7,12 @@ import { PARTS, type PartName } from '../../cluster/judge-parts.ts';
 import { type ClusterInfo, type StartOptions, type Step, startCluster } from '../../cluster/launch.ts';
 import { SHOWN_ENDPOINTS } from '../../settings.ts';
 import { localClusterUnit, type Unit } from '../../systemd/units.ts';
-import { print, printJson, UsageError } from '../ui/action.ts';
+import { asTyped, print, printJson, UsageError } from '../ui/action.ts';
 import { inCluster } from '../ui/cluster.ts';
 import { colors as pc } from '../ui/colors.ts';
 import { findCluster } from '../ui/find-cluster.ts';
 import { describeMissingServices } from '../ui/missing-services.ts';
+import { describeStillPaused } from '../ui/paused-view.ts';
 import { shownAddresses } from '../ui/shown-addresses.ts';
 import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemdOptions } from '../ui/systemd.ts';
 import { formatMs } from '../ui/units.ts';
@@ -207,6 +208,7 @@ async function up(flags: Flags): Promise<void> {
     if (flags.json) printJson(info);
     else say(addresses(info, cluster.dir));
     if (info.router && (await readRestored(cluster.dir))) await tellMissingServices(cluster.dir);
+    for (const line of await describeStillPaused(cluster.dir)) console.error(asTyped(`feitian: ${line}`));
     process.exit(0);
   } catch (error) {
     if (isTakingOver && hasCode(error, 'StartFailed')) console.error(`feitian: ${NOT_TAKEN_OVER}`);

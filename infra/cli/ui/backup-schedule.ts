@@ -1,8 +1,9 @@
 import { type Client, ScheduleNotFoundError, type ScheduleOptions } from '@temporalio/client';
 import { BACKUP_SCHEDULE_ID, BACKUP_WORKFLOW, type BackupDocument } from '../../../services/backup/contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import { isPausedByRestore } from '../../temporal/paused-work.ts';
 
-/** Creates or changes the Temporal Schedule for backups. A new schedule starts with a backup at once. @returns the time of the next backup */
+/** Creates or changes the Temporal Schedule for backups. A new schedule starts with a backup at once, and one that a restore has paused is resumed. @returns the time of the next backup */
 export async function scheduleBackups(client: Client, document: BackupDocument, everyMs: number): Promise<Date | undefined> {
   const options: ScheduleOptions = {
     scheduleId: BACKUP_SCHEDULE_ID,
@@ -20,7 +21,7 @@ export async function scheduleBackups(client: Client, document: BackupDocument, 
   };
   const handle = client.schedule.getHandle(BACKUP_SCHEDULE_ID);
   try {
-    await handle.update(({ state }) => ({ ...options, state }) as never);
+    await handle.update(({ state }) => ({ ...options, state: isPausedByRestore(state) ? { paused: false } : state }) as never);
   } catch (error) {
     if (!(error instanceof ScheduleNotFoundError)) throw error;
     await client.schedule.create({ ...options, state: { triggerImmediately: true } });

@@ -10,16 +10,19 @@ import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
 import { LEDGER_LIMIT_MAX } from '../../../services/pangu/healing-contract.ts';
 import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
+import { readRestored } from '../../backup/restored-file.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
 import { jobSchedules, lastRunMs, timesWithoutRun } from '../../temporal/job-schedules.ts';
+import { pausedWork } from '../../temporal/paused-work.ts';
 import { runStatus } from '../../temporal/running-workflows.ts';
 import { inCluster, type Membership } from './cluster.ts';
 import { allStatuses as machineStatuses } from './ecs/status.ts';
 import { fuxiMasterOf } from './fuxi.ts';
 import { findMissingServices } from './missing-services.ts';
 import { panguMasterOf } from './pangu-master.ts';
+import { pausedProblems } from './paused-view.ts';
 import { ofOwnPostgres } from './postgres-health.ts';
 import { allStatuses } from './rds/status.ts';
 import { backfillCommand } from './schedule-view.ts';
@@ -66,13 +69,14 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
     };
     return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
   };
-  const [workers, services, schedules] = await Promise.all([
+  const [workers, services, schedules, paused] = await Promise.all([
     orUnknown('Temporal', ofWorkers(dir)),
     orUnknown('Nuwa', inCluster(dir, ofServices)),
     orUnknown('schedules', withTemporal(dir, ofSchedules)),
+    orUnknown('paused work', ofPaused(dir)),
   ]);
   // A retry that fails again has the same id.
-  return [...new Map([...workers, ...services, ...schedules].map((each) => [each.problem, each])).values()];
+  return [...new Map([...workers, ...services, ...schedules, ...paused].map((each) => [each.problem, each])).values()];
 }
 
 const orUnknown = (what: string, checking: Promise<HealthProblem[]>): Promise<HealthProblem[]> =>
@@ -106,6 +110,9 @@ const ofWorkers = (dir: string): Promise<HealthProblem[]> =>
     const isThere = pollers.some(({ lastAccessTime }) => Date.now() - 1_000 * Number(lastAccessTime?.seconds ?? 0) < POLL_MS_MAX);
     return isThere ? [] : [{ problem: 'no worker runs, so no job goes on', advice: 'start one: feitian run worker' }];
   });
+
+const ofPaused = async (dir: string): Promise<HealthProblem[]> =>
+  (await readRestored(dir)) ? pausedProblems(await withTemporal(dir, pausedWork), dir) : [];
 
 /** Runs that were left out, or wait for the one before. */
 async function ofSchedules(client: Client): Promise<HealthProblem[]> {

@@ -39,7 +39,8 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   for (const note of progress?.notes ?? []) lines.push(`note     ${note}`);
   if (progress && Object.keys(progress.tasks).length > 0) lines.push('', taskTable(progress, nowMs));
   if (progress && !ended) for (const line of waitLines(progress.tasks)) lines.push('', line);
-  if (!progress && !hasEnded(job.status))
+  if (job.status === 'PAUSED') lines.push('', 'the workflow is paused in Temporal. After a restore, see: feitian restored');
+  else if (!progress && !hasEnded(job.status))
     lines.push(
       '',
       'the workflow does not answer, so the state of its tasks is unknown: no worker is running, or the workflow is stuck (see the Web UI)',

@@ -13,6 +13,7 @@ export interface AppSchedule {
   cron: string;
   command: string[];
   next?: string;
+  paused?: true;
   /** The job of the last run. */
   last?: string;
   /** It was made when Temporal itself read the times, and runs at others than cron would. */
@@ -54,14 +55,14 @@ export async function schedulesOf(client: Client, app?: string): Promise<AppSche
   return found.filter((each) => app === undefined || each.app === app);
 }
 
-function appSchedule({ scheduleId, memo, info }: ScheduleSummary): AppSchedule {
+function appSchedule({ scheduleId, memo, info, state }: ScheduleSummary): AppSchedule {
   const [next] = info.nextActionTimes;
   const last = info.recentActions.at(-1)?.action;
   const { isRead, ...own } = memo as unknown as Memo;
   return {
     id: scheduleId,
     ...own,
-    ...(next ? { next: next.toISOString() } : {}),
+    ...(state.paused ? { paused: true } : next ? { next: next.toISOString() } : {}),
     ...(last ? { last: `${last.workflow.workflowId}-job` } : {}),
     ...(isRead || isReadAlike(own.cron) ? {} : { differs: true }),
   };

@@ -1,0 +1,127 @@
+/**
+ * Pauses the schedules and workflows of a restored Temporal server, before any worker has seen them. The original cluster has gone on since the backup, and
+ * may still run. What its jobs do outside, such as sending mails, must not happen again in the copy unless an operator asks for it.
+ */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
+import { BACKUP_WORKFLOW } from '../../services/backup/contract.ts';
+import { CARE_WORKFLOW } from '../../services/ecs/work-contract.ts';
+import { OSS_WORKFLOWS } from '../../services/oss/work-contract.ts';
+import { OTS_WORKFLOWS } from '../../services/ots/work-contract.ts';
+import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
+import { REMEDY_WORKFLOW_TYPE } from '../../services/shennong/remedy-contract.ts';
+import { ClusterError } from '../errors.ts';
+import { PAUSE_REASON, type PausedWork, pausedWork, type Run, unlessGone } from '../temporal/paused-work.ts';
+import { hasEnded, OPEN } from '../temporal/running-workflows.ts';
+
+/** These change no contents and reach nothing outside. A paused repair would also keep the next one from starting. */
+const CONTINUED: readonly string[] = [...Object.values(PANGU_WORKFLOWS), OSS_WORKFLOWS.compact, OTS_WORKFLOWS.addIndex];
+/** These dealt with the original's state or its backups. The copy starts its own when it needs them. */
+const TERMINATED: readonly string[] = [BACKUP_WORKFLOW, CARE_WORKFLOW, REMEDY_WORKFLOW_TYPE, OSS_WORKFLOWS.lifecycle, OTS_WORKFLOWS.expire];
+
+/** A workflow type that no worker has. */
+const MARKER = 'restoreMarker';
+const LISTED_MS_MAX = 120_000;
+/** gRPC status codes. */
+const NOT_FOUND = 5;
+const UNIMPLEMENTED = 12;
+
+export interface PauseOutcome extends PausedWork {
+  /** Ids of the workflows that were terminated instead, because this version of Temporal cannot pause them. */
+  unpausable: string[];
+}
+
+/** @param startedAtMs when the server was started. Its schedules begin to catch up at once, and the runs that they start are deleted. */
+export async function pauseWork(client: Client, startedAtMs: number): Promise<PauseOutcome> {
+  const unpausable: string[] = [];
+  const seen = new Set<string>();
+  // The server can have been starting a child or a scheduled run, so repeat until nothing new appears.
+  for (let known = -1; known < seen.size; ) {
+    known = seen.size;
+    await untilListsAreCurrent(client);
+    for (const { scheduleId } of await all(client.schedule.list())) {
+      if (seen.has(scheduleId)) continue;
+      seen.add(scheduleId);
+      await pauseSchedule(client, scheduleId);
+    }
+    for (const workflow of await all(client.workflow.list({ query: OPEN }))) {
+      if (seen.has(workflow.runId) || workflow.type === MARKER) continue;
+      seen.add(workflow.runId);
+      if (!(await stopWorkflow(client, workflow, startedAtMs)) && !workflow.parentExecution) unpausable.push(workflow.workflowId);
+    }
+  }
+  return { ...(await pausedWork(client)), unpausable };
+}
+
+/**
+ * Creates the schedule again, paused. A plain pause would keep the times that it has queued behind a running workflow, and start them after the resume. One that
+ * a person had paused keeps its note, so it is not resumed with the others.
+ */
+async function pauseSchedule(client: Client, scheduleId: string): Promise<void> {
+  const { workflowService } = client;
+  const { namespace } = client.options;
+  const described = await workflowService.describeSchedule({ namespace, scheduleId }).catch((error) => {
+    if (error.code !== NOT_FOUND) throw error; // it was removed just before the backup
+  });
+  if (!described?.schedule) return;
+  const { schedule, memo, searchAttributes } = described;
+  if (!schedule.state?.paused) schedule.state = { ...schedule.state, paused: true, notes: PAUSE_REASON };
+  const action = schedule.action?.startWorkflow;
+  const document = action?.workflowType?.name === BACKUP_WORKFLOW ? action.input?.payloads?.[0] : undefined;
+  // Only a person may let the copy take over the original's backups.
+  if (document) document.data = Buffer.from(JSON.stringify({ ...JSON.parse(Buffer.from(document.data!).toString()), takeOver: undefined }));
+  await workflowService.deleteSchedule({ namespace, scheduleId });
+  await workflowService.createSchedule({ namespace, scheduleId, schedule, memo, searchAttributes, requestId: randomUUID() });
+}
+
+/** @returns false if it had to be terminated, although it should have been paused */
+async function stopWorkflow(client: Client, { workflowId, runId, type }: WorkflowExecutionInfo, startedAtMs: number): Promise<boolean> {
+  if (CONTINUED.includes(type)) return true;
+  const { namespace } = client.options;
+  const handle = client.workflow.getHandle(workflowId, runId);
+  const now = await handle.describe().catch(unlessGone);
+  if (!now || hasEnded(now.status.name) || now.status.name === 'PAUSED') return true;
+  // The backup that has saved this state finds that it is finished, and releases what it holds.
+  if (type === BACKUP_WORKFLOW && now.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts')) return true;
+  if (now.startTime.getTime() >= startedAtMs && now.searchAttributes.TemporalScheduledById) await remove(client, now);
+  else if (TERMINATED.includes(type)) await handle.terminate('the cluster was restored from a backup').catch(unlessGone);
+  else {
+    try {
+      await client.workflowService.pauseWorkflowExecution({ namespace, workflowId, runId, reason: PAUSE_REASON, requestId: randomUUID() });
+    } catch (error) {
+      if ((error as { code?: number }).code !== UNIMPLEMENTED) {
+        // It can have timed out just now.
+        if (hasEnded((await handle.describe()).status.name)) return true;
+        throw error;
+      }
+      await handle.terminate(`${PAUSE_REASON}, but this server cannot pause workflows`).catch(unlessGone);
+      return false;
+    }
+  }
+  return true;
+}
+
+/** Temporal updates its lists from a queue. When a workflow that starts now is listed, the earlier changes have been taken from that queue. */
+async function untilListsAreCurrent(client: Client): Promise<void> {
+  const workflowId = `restore-${randomUUID()}`;
+  const { firstExecutionRunId: runId } = await client.workflow.start(MARKER, { workflowId, taskQueue: workflowId });
+  const untilMs = performance.now() + LISTED_MS_MAX;
+  do {
+    if (performance.now() > untilMs) throw new ClusterError('StartFailed', 'Temporal does not list its workflows; run the restore again');
+    await delay(100);
+  } while ((await client.workflow.count(`WorkflowId = '${workflowId}'`)).count === 0);
+  await remove(client, { workflowId, runId });
+}
+
+async function remove(client: Client, { workflowId, runId }: Run): Promise<void> {
+  // The deletion happens later, in the background.
+  await client.workflow.getHandle(workflowId, runId).terminate().catch(unlessGone);
+  await client.workflowService.deleteWorkflowExecution({ namespace: client.options.namespace, workflowExecution: { workflowId, runId } });
+}
+
+async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}

@@ -1,0 +1,33 @@
+/** Starts a Temporal server on restored files, for as long as this process needs it. No worker knows its port, so no workflow makes progress. */
+import { join } from 'node:path';
+import type { Client } from '@temporalio/client';
+import { freePort } from '../cluster/ports.ts';
+import { awaitTemporal, markedNamespace, temporalCommand, WITH_WORKFLOW_PAUSE } from '../cluster/temporal.ts';
+import { ClusterError } from '../errors.ts';
+import { ensureTemporalCli } from '../setup/temporal.ts';
+import { startGuarded } from './guarded-process.ts';
+
+const START_MS_MAX = 120_000;
+
+/** @param home has the server's database. Errors: NoTemporal, StartFailed. */
+export async function withScratchTemporal<T>(home: string, logFile: string, work: (client: Client) => Promise<T>): Promise<T> {
+  const [{ path: cli }, { connectClient }] = await Promise.all([ensureTemporalCli(), import('../temporal/connect.ts')]);
+  const ports = { grpc: await freePort(), ui: await freePort(), http: await freePort(), metrics: await freePort() };
+  const command = await temporalCommand(cli, join(home, 'temporal.db'), 'default', ports, WITH_WORKFLOW_PAUSE);
+  const env = { PATH: process.env.PATH, USER: `${process.getuid!()}`, HOME: home };
+  const server = await startGuarded(command, { logFile, stopSignal: 'TERM', env });
+  try {
+    const exited = new AbortController();
+    void server.ended.then(() => exited.abort());
+    const timeout = setTimeout(() => exited.abort(), START_MS_MAX);
+    await awaitTemporal(ports, 'default', exited.signal)
+      .catch((cause) => {
+        throw new ClusterError('StartFailed', `Temporal did not start; see ${logFile}`, { cause });
+      })
+      .finally(() => clearTimeout(timeout));
+    const client = await connectClient({ address: `127.0.0.1:${ports.grpc}`, namespace: await markedNamespace(ports) });
+    return await work(client).finally(() => client.connection.close());
+  } finally {
+    await server.stop();
+  }
+}

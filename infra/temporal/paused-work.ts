@@ -1,0 +1,93 @@
+/**
+ * The schedules and workflows that a restore has paused (backup/pause-work.ts). Temporal itself holds that state, so the Web UI shows and changes it too. The
+ * reason of a pause tells them from those that a person has paused.
+ */
+import { randomUUID } from 'node:crypto';
+import type { Client } from '@temporalio/client';
+import { OPEN } from './running-workflows.ts';
+
+export const PAUSE_REASON = 'paused by a restore, because the original cluster may still run it';
+
+export interface Run {
+  workflowId: string;
+  runId: string;
+}
+
+export interface PausedWorkflow extends Run {
+  type: string;
+  /** Its descendants that are paused too. They are resumed and terminated with it. */
+  children: Run[];
+}
+
+export interface PausedSchedule {
+  scheduleId: string;
+  workflowType: string;
+}
+
+export interface PausedWork {
+  schedules: PausedSchedule[];
+  workflows: PausedWorkflow[];
+}
+
+export async function pausedWork(client: Client): Promise<PausedWork> {
+  const [schedules, workflows] = await Promise.all([pausedSchedules(client), pausedWorkflows(client)]);
+  return { schedules, workflows };
+}
+
+/** Temporal's lists can be a moment behind, so each entry is checked. */
+async function pausedSchedules(client: Client): Promise<PausedSchedule[]> {
+  const found: PausedSchedule[] = [];
+  for await (const { scheduleId, state } of client.schedule.list()) {
+    if (state.note !== PAUSE_REASON) continue;
+    const now = await client.schedule.getHandle(scheduleId).describe().catch(unlessGone);
+    if (now && isPausedByRestore(now.state)) found.push({ scheduleId, workflowType: now.action.workflowType });
+  }
+  return found.sort((a, b) => (a.scheduleId < b.scheduleId ? -1 : 1));
+}
+
+export const isPausedByRestore = ({ paused, note }: { paused: boolean; note?: string }): boolean => paused && note === PAUSE_REASON;
+
+export const pausedWorkflow = async (client: Client, id: string): Promise<PausedWorkflow | undefined> =>
+  (await pausedWorkflows(client)).find(({ workflowId }) => workflowId === id);
+
+async function pausedWorkflows(client: Client): Promise<PausedWorkflow[]> {
+  const byRunId = new Map<string, Run & { type: string; parent: string | undefined }>();
+  for await (const { workflowId, runId, type, status, parentExecution } of client.workflow.list({ query: OPEN })) {
+    if (status.name !== 'PAUSED') continue;
+    const now = await client.workflow.getHandle(workflowId, runId).describe().catch(unlessGone);
+    if (now?.status.name === 'PAUSED' && now.raw.workflowExtendedInfo?.pauseInfo?.reason === PAUSE_REASON)
+      byRunId.set(runId, { workflowId, runId, type, parent: parentExecution?.runId ?? undefined });
+  }
+  const all = [...byRunId.values()];
+  const below = (parentRunId: string): Run[] =>
+    all.filter(({ parent }) => parent === parentRunId).flatMap(({ workflowId, runId }) => [{ workflowId, runId }, ...below(runId)]);
+  return all
+    .filter(({ parent }) => parent === undefined || !byRunId.has(parent))
+    .map(({ workflowId, runId, type }) => ({ workflowId, runId, type, children: below(runId) }))
+    .sort((a, b) => (a.workflowId < b.workflowId ? -1 : 1));
+}
+
+/** The times that fell into the pause are left out. Unlike `unpause`, an update is dated, so `feitian health` can tell what was left out on purpose. */
+export async function resumeSchedule({ workflowService, options: { namespace } }: Client, scheduleId: string): Promise<void> {
+  // Not through a handle, which would decode and encode the arguments of other clients' workflows.
+  const { schedule } = await workflowService.describeSchedule({ namespace, scheduleId });
+  const state = { ...schedule!.state, paused: false, notes: '' };
+  await workflowService.updateSchedule({ namespace, scheduleId, schedule: { ...schedule, state }, requestId: randomUUID() });
+}
+
+/** The parent comes last, so that an interrupted call can be repeated with its id. */
+export async function resumeWorkflow({ workflowService, options: { namespace } }: Client, workflow: PausedWorkflow): Promise<void> {
+  for (const { workflowId, runId } of [workflow, ...workflow.children].toReversed())
+    await workflowService.unpauseWorkflowExecution({ namespace, workflowId, runId, requestId: randomUUID() });
+}
+
+/** A cancellation would have to resume the workflow, whose pending activities would then start. */
+export async function terminateWorkflow(client: Client, workflow: PausedWorkflow): Promise<void> {
+  for (const { workflowId, runId } of [workflow, ...workflow.children].toReversed())
+    await client.workflow.getHandle(workflowId, runId).terminate('not resumed after a restore').catch(unlessGone);
+}
+
+/** Compares names instead of classes, because commands load the client only when they need it. */
+export function unlessGone(error: Error): undefined {
+  if (error.name !== 'WorkflowNotFoundError' && error.name !== 'ScheduleNotFoundError') throw error;
+}
