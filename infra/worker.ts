@@ -19,6 +19,7 @@ import { otsWorkService } from '../services/ots/work-contract.ts';
 import { createPangu } from '../services/pangu/client.ts';
 import { MASTER_SERVICE, masterService } from '../services/pangu/master-contract.ts';
 import { SHENNONG_SERVICE, shennongService } from '../services/shennong/contract.ts';
+import { flushDatabaseLogs } from './backup/database-logs.ts';
 import { withClonedDisks } from './backup/machine-disks.ts';
 import { startReportingBackups } from './backup/report-backups.ts';
 import { createBackupSources } from './backup/sources.ts';
@@ -94,6 +95,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       shennong,
       supervised: launchersProcesses(process.env.FEITIAN_DIR),
       backupSources,
+      flushDatabaseLogs: () => flushDatabaseLogs({ ...member, log }),
       withClonedDisks: (set, readTables) => withClonedDisks({ ...member, pangu, log }, set, readTables),
       kuafu: member.kuafu,
       nuwaServers: config.nuwa,

@@ -28,8 +28,10 @@ export function createSaveParts(services: BackupServices) {
         if (known) return summaries(known);
         const target = { store, prefixOf: (part: keyof Parts) => `${setPrefix(set)}${part}/` };
         const save = (): Promise<Partial<Parts>> => services.backupSources.save[step](target);
+        const namesChunks = step === 'databases' && files;
+        if (namesChunks) await services.flushDatabaseLogs();
         // Hold deletions from before the tables are read until their chunks are copied.
-        const saved = await (step === 'databases' && files ? holding(services, set, () => services.withClonedDisks(set, save)) : save());
+        const saved = await (namesChunks ? holding(services, set, () => services.withClonedDisks(set, save)) : save());
         for (const [part, each] of Object.entries(saved)) await writeJson(store, partFile(set, part), each);
         return summaries(saved);
       } catch (error) {

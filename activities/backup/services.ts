@@ -10,6 +10,8 @@ export interface BackupServices {
   kuafu: KuafuClient;
   nuwa: NuwaClient;
   panguMaster: ServiceClient<MasterContract>;
+  /** Has the databases of RDS archive their newest log. */
+  flushDatabaseLogs(): Promise<void>;
   /** Runs `readTables` while the disks of machines have clones that stay as they are. */
   withClonedDisks<T>(set: string, readTables: () => Promise<T>): Promise<T>;
   /** Whether a workflow run is still running. */

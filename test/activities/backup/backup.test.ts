@@ -58,6 +58,7 @@ describe.each(STORE_KINDS)('the activities of a backup into %s', (kind) => {
     return {
       backupSources: { cluster, storage: async () => `storage of ${cluster}`, restoredFrom: async () => restoredFrom, save },
       isRunning: async () => false,
+      flushDatabaseLogs: async () => {},
       withClonedDisks: <T>(_set: string, readTables: () => Promise<T>) => readTables(),
       kuafu: {} as never,
       panguMaster: {} as never,

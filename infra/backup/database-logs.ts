@@ -1,0 +1,24 @@
+import { messageOf } from '../../services/base/errors.ts';
+import type { Logger } from '../../services/base/log.ts';
+import type { KuafuClient } from '../../services/kuafu/contract.ts';
+import type { NuwaClient } from '../../services/nuwa/contract.ts';
+import { Keepers, Records } from '../../services/rds/client.ts';
+
+/** How long one database may delay the backup of all else. */
+const FLUSH_MS_MAX = 60_000;
+
+/**
+ * Has each database archive its newest log. A backup has only the archive of a database, which otherwise lacks the commits of the last minute. A database that
+ * fails does not stop the backup; `rds restore` says where its archive ends.
+ */
+export async function flushDatabaseLogs(services: { nuwa: NuwaClient; kuafu: KuafuClient; log: Logger }): Promise<void> {
+  const flushes = (await new Records(services.nuwa).list()).map(async (database) => {
+    try {
+      const primary = await new Keepers(services).primary(database);
+      await primary?.keeper.flushLog({ database: database.name }, { timeoutMs: FLUSH_MS_MAX });
+    } catch (error) {
+      services.log.warn({ database: database.name, error: messageOf(error) }, 'backup.log_not_flushed');
+    }
+  });
+  await Promise.all(flushes);
+}
