@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
+import type { Client, WorkflowExecutionDescription, WorkflowExecutionInfo } from '@temporalio/client';
 import { BACKUP_WORKFLOW } from '../../services/backup/contract.ts';
 import { CARE_WORKFLOW } from '../../services/ecs/work-contract.ts';
 import { OSS_WORKFLOWS } from '../../services/oss/work-contract.ts';
@@ -13,7 +13,8 @@ import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../services/shennong/remedy-contract.ts';
 import { ClusterError } from '../errors.ts';
 import { PAUSE_REASON, type PausedWork, pausedWork, type Run, unlessGone } from '../temporal/paused-work.ts';
-import { hasEnded, OPEN } from '../temporal/running-workflows.ts';
+import { OPEN } from '../temporal/running-workflows.ts';
+import { pauseWorkflows } from './pause-workflows.ts';
 
 /** These change no contents and reach nothing outside. A paused repair would also keep the next one from starting. */
 const CONTINUED: readonly string[] = [...Object.values(PANGU_WORKFLOWS), OSS_WORKFLOWS.compact, OTS_WORKFLOWS.addIndex];
@@ -23,12 +24,11 @@ const TERMINATED: readonly string[] = [BACKUP_WORKFLOW, CARE_WORKFLOW, REMEDY_WO
 /** A workflow type that no worker has. */
 const MARKER = 'restoreMarker';
 const LISTED_MS_MAX = 120_000;
-/** gRPC status codes. */
+/** gRPC status code. */
 const NOT_FOUND = 5;
-const UNIMPLEMENTED = 12;
 
 export interface PauseOutcome extends PausedWork {
-  /** Ids of the workflows that were terminated instead, because this version of Temporal cannot pause them. */
+  /** Ids of the workflows that were terminated instead, because Temporal could not pause them. */
   unpausable: string[];
 }
 
@@ -45,10 +45,16 @@ export async function pauseWork(client: Client, startedAtMs: number): Promise<Pa
       seen.add(scheduleId);
       await pauseSchedule(client, scheduleId);
     }
+    const running: WorkflowExecutionDescription[] = [];
     for (const workflow of await all(client.workflow.list({ query: OPEN }))) {
       if (seen.has(workflow.runId) || workflow.type === MARKER) continue;
       seen.add(workflow.runId);
-      if (!(await stopWorkflow(client, workflow, startedAtMs)) && !workflow.parentExecution) unpausable.push(workflow.workflowId);
+      const kept = await sortOut(client, workflow, startedAtMs);
+      if (kept) running.push(kept);
+    }
+    for (const { workflowId, runId } of await pauseWorkflows(client, running)) {
+      await client.workflow.getHandle(workflowId, runId).terminate('a restore could not pause it').catch(unlessGone);
+      unpausable.push(workflowId);
     }
   }
   return { ...(await pausedWork(client)), unpausable };
@@ -75,31 +81,23 @@ async function pauseSchedule(client: Client, scheduleId: string): Promise<void> 
   await workflowService.createSchedule({ namespace, scheduleId, schedule, memo, searchAttributes, requestId: randomUUID() });
 }
 
-/** @returns false if it had to be terminated, although it should have been paused */
-async function stopWorkflow(client: Client, { workflowId, runId, type }: WorkflowExecutionInfo, startedAtMs: number): Promise<boolean> {
-  if (CONTINUED.includes(type)) return true;
-  const { namespace } = client.options;
+/** Ends the workflow if the copy has no use for it. @returns the workflow, if it must be paused */
+async function sortOut(
+  client: Client,
+  { workflowId, runId, type }: WorkflowExecutionInfo,
+  startedAtMs: number,
+): Promise<WorkflowExecutionDescription | undefined> {
+  if (CONTINUED.includes(type)) return undefined;
   const handle = client.workflow.getHandle(workflowId, runId);
   const now = await handle.describe().catch(unlessGone);
-  if (!now || hasEnded(now.status.name) || now.status.name === 'PAUSED') return true;
+  if (now?.status.name !== 'RUNNING') return undefined;
   // The backup that has saved this state finds that it is finished, and releases what it holds.
-  if (type === BACKUP_WORKFLOW && now.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts')) return true;
+  if (type === BACKUP_WORKFLOW && now.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts'))
+    return undefined;
   if (now.startTime.getTime() >= startedAtMs && now.searchAttributes.TemporalScheduledById) await remove(client, now);
   else if (TERMINATED.includes(type)) await handle.terminate('the cluster was restored from a backup').catch(unlessGone);
-  else {
-    try {
-      await client.workflowService.pauseWorkflowExecution({ namespace, workflowId, runId, reason: PAUSE_REASON, requestId: randomUUID() });
-    } catch (error) {
-      if ((error as { code?: number }).code !== UNIMPLEMENTED) {
-        // It can have timed out just now.
-        if (hasEnded((await handle.describe()).status.name)) return true;
-        throw error;
-      }
-      await handle.terminate(`${PAUSE_REASON}, but this server cannot pause workflows`).catch(unlessGone);
-      return false;
-    }
-  }
-  return true;
+  else return now;
+  return undefined;
 }
 
 /** Temporal updates its lists from a queue. When a workflow that starts now is listed, the earlier changes have been taken from that queue. */

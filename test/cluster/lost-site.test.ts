@@ -10,6 +10,7 @@ import { DPKG_OPTIONS } from '../../infra/images/debian-recipe.ts';
 import { runStatus } from '../../infra/temporal/running-workflows.ts';
 import { listenAt } from '../../services/base/listen-at.ts';
 import { runProgram } from '../../services/base/run-program.ts';
+import { Machines } from '../../services/ecs/client.ts';
 import { CARES } from '../../services/ecs/core/care.ts';
 import { probeNode } from '../../services/ecs/probe-node.ts';
 import { Records } from '../../services/rds/client.ts';
@@ -148,7 +149,7 @@ describe('a lost site', { timeout: 600_000 }, () => {
   it('runs nothing by itself, also while the node of a machine is down', async () => {
     const { temporal, cluster: handle } = cluster!;
     await run('ots', 'put', 'sessions', JSON.stringify({ id: 'expired', ends: Math.floor(Date.now() / 1_000) - 60 }));
-    const node: string = hasMachine ? JSON.parse(await run('ecs', 'status', 'dev', '--json')).record.node : 'node-1';
+    const node = hasMachine ? (await new Machines(cluster!.nuwa).get('dev')).node! : 'node-1';
     await handle.holdNode(node);
     // There is no event for what does not happen. This is time for the node's session to expire, and for a failover to begin.
     await delay(CARES.failOver.afterMs + 25_000);
@@ -161,7 +162,7 @@ describe('a lost site', { timeout: 600_000 }, () => {
     expect(calls).toEqual([]);
     const { events } = await temporal.workflow.getHandle('pay').fetchHistory();
     const sincePause = events!.slice(events!.findIndex((event) => event.workflowExecutionPausedEventAttributes));
-    expect(sincePause.filter((event) => event.workflowExecutionSignaledEventAttributes)).toEqual([]);
+    expect(sincePause.map((event) => event.workflowExecutionSignaledEventAttributes?.signalName)).not.toContain('resync');
   });
 
   it('has all its data', async () => {

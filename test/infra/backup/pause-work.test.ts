@@ -2,8 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Client, ScheduleOverlapPolicy } from '@temporalio/client';
+import { fileURLToPath } from 'node:url';
+import type { Client, Connection, ScheduleOverlapPolicy } from '@temporalio/client';
 import { TestWorkflowEnvironment } from '@temporalio/testing';
+import { bundleWorkflowCode, NativeConnection, Worker } from '@temporalio/worker';
 import { expect, onTestFinished, test } from 'vitest';
 import { pauseWork } from '../../../infra/backup/pause-work.ts';
 import { withScratchTemporal } from '../../../infra/backup/scratch-temporal.ts';
@@ -73,6 +75,33 @@ test('a restored server starts nothing, and resuming repeats no time from before
     await expect.poll(actions).toHaveLength(1);
     expect((await actions())[0]!.scheduledAt.getTime()).toBeGreaterThanOrEqual(resumedAtMs);
     expect(await pausedWork(client)).toMatchObject({ workflows: [], schedules: [{ scheduleId: 'backups' }, { scheduleId: 'parallel' }] });
+  });
+});
+
+test('a resumed workflow runs to its end, whatever its workflow task was doing', async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'feitian-test-pause-'));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  const workflowBundle = await bundleWorkflowCode({ workflowsPath: fileURLToPath(new URL('waiting-workflow.ts', import.meta.url)) });
+  await withScratchTemporal(dir, join(dir, 'temporal.log'), async (client) => {
+    const connection = await NativeConnection.connect({ address: (client.connection as Connection).options.address });
+    const withWorker = async (work: () => Promise<unknown>) =>
+      (await Worker.create({ connection, taskQueue, workflowBundle })).runUntil(work);
+    const start = (workflowId: string) => client.workflow.start('waiting', { workflowId, taskQueue });
+    const handles = [await start('idle'), await start('sticky')];
+    await withWorker(() => Promise.all(handles.map((handle) => handle.query('isWaiting'))));
+    await handles[1]!.signal('end');
+    handles.push(await start('started'));
+    await client.withDeadline(Date.now() + 70_000, () =>
+      client.workflowService.pollWorkflowTaskQueue({ namespace: 'default', taskQueue: { name: taskQueue } }),
+    );
+    handles.push(await start('scheduled'));
+
+    const { workflows } = await pauseWork(client, Date.now());
+    expect(workflows).toHaveLength(handles.length);
+    for (const workflow of workflows) await resumeWorkflow(client, workflow);
+    for (const handle of handles) await handle.signal('end');
+    await withWorker(() => Promise.all(handles.map((handle) => handle.result())));
+    await connection.close();
   });
 });
 

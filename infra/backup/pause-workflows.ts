@@ -1,0 +1,87 @@
+/**
+ * Pauses workflows on a server that has no workers.
+ *
+ * If a workflow task is scheduled but not started, Temporal's pause fails that task. The SDK cannot replay such a history, so the workflow would never run again.
+ * A task that is started does no harm, and no other can be scheduled beside it. So each workflow gets a signal, which schedules a task, and is paused while this
+ * process holds that task.
+ */
+import { randomUUID } from 'node:crypto';
+import type { Client, WorkflowExecutionDescription } from '@temporalio/client';
+import { ClusterError } from '../errors.ts';
+import { PAUSE_REASON, type Run, unlessGone } from '../temporal/paused-work.ts';
+import { hasEnded, runStatus } from '../temporal/running-workflows.ts';
+
+/** No workflow handles it. */
+const SIGNAL = 'feitianRestored';
+/** A poll waits for a minute. A task that a worker of the original had started comes again within two. */
+const EMPTY_POLLS_MAX = 3;
+const POLL_MS_MAX = 70_000;
+
+/** gRPC status code. */
+const UNIMPLEMENTED = 12;
+/** temporal.api.enums.v1.WorkflowTaskFailedCause */
+const CAUSE = { resetStickyTaskQueue: 13, pausedBeforeStart: 39 };
+
+/** @returns those that the server cannot pause. Errors: StartFailed. */
+export async function pauseWorkflows(client: Client, workflows: readonly WorkflowExecutionDescription[]): Promise<Run[]> {
+  const { workflowService } = client;
+  const { namespace } = client.options;
+  const unpausable: Run[] = [];
+  /** By task queue and run id. */
+  const waiting = new Map<string, Map<string, Run>>();
+  for (const workflow of workflows) {
+    const { workflowId, runId, taskQueue } = workflow;
+    if (await scheduleTask(client, workflow))
+      waiting.set(taskQueue, (waiting.get(taskQueue) ?? new Map()).set(runId, { workflowId, runId }));
+    else if (!(await pause(client, workflow))) unpausable.push(workflow);
+  }
+  for (const [name, runs] of waiting) {
+    for (let emptyPolls = 0; runs.size > 0 && emptyPolls < EMPTY_POLLS_MAX; ) {
+      const { taskToken, workflowExecution } = await client.withDeadline(Date.now() + POLL_MS_MAX, () =>
+        workflowService.pollWorkflowTaskQueue({ namespace, taskQueue: { name } }),
+      );
+      const run = runs.get(workflowExecution?.runId ?? '');
+      // The task of any other workflow times out, and is then given to a worker.
+      if (run) {
+        runs.delete(run.runId);
+        if (!(await pause(client, run))) unpausable.push(run);
+        await workflowService.respondWorkflowTaskFailed({ namespace, taskToken, cause: CAUSE.resetStickyTaskQueue }).catch(() => {});
+      } else if (!taskToken?.length) emptyPolls++;
+    }
+    unpausable.push(...runs.values());
+  }
+  return unpausable;
+}
+
+/** @returns false if there is no task to wait for: the workflow waits for its start time, or retries a task, which leaves no event in the history */
+async function scheduleTask(client: Client, { workflowId, runId, raw }: WorkflowExecutionDescription): Promise<boolean> {
+  if ((raw.pendingWorkflowTask?.attempt ?? 0) > 1) return false;
+  const handle = client.workflow.getHandle(workflowId, runId);
+  await client.workflowService
+    .resetStickyTaskQueue({ namespace: client.options.namespace, execution: { workflowId, runId } })
+    .catch(() => {});
+  await handle.signal(SIGNAL).catch(unlessGone);
+  return Boolean((await handle.describe()).raw.pendingWorkflowTask);
+}
+
+/** @returns false if the server has no such feature */
+async function pause(client: Client, { workflowId, runId }: Run): Promise<boolean> {
+  const { workflowService } = client;
+  const { namespace } = client.options;
+  try {
+    await workflowService.pauseWorkflowExecution({ namespace, workflowId, runId, reason: PAUSE_REASON, requestId: randomUUID() });
+  } catch (error) {
+    if ((error as { code?: number }).code === UNIMPLEMENTED) return false;
+    // It can have timed out just now.
+    if (hasEnded(await runStatus(client, workflowId, runId))) return true;
+    throw error;
+  }
+  const { history } = await workflowService.getWorkflowExecutionHistoryReverse({
+    namespace,
+    execution: { workflowId, runId },
+    maximumPageSize: 5,
+  });
+  if (history?.events?.some((event) => event.workflowTaskFailedEventAttributes?.cause === CAUSE.pausedBeforeStart))
+    throw new ClusterError('StartFailed', `the workflow ${workflowId} changed while it was paused; run the same restore again`);
+  return true;
+}
