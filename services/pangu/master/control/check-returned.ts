@@ -15,27 +15,47 @@ import type { Misfits } from './mark-storage.ts';
 const PAGE = 2_000;
 const AT_ONCE = 4;
 
-/** The registration of each server whose replicas of `random` files were checked. */
-export type Checked = Map<string, number | undefined>;
+/** `servers`: the registrations of all servers, if the check found problems. A repair may need one that was away, so it is repeated when they change. */
+interface Check {
+  registration: number | undefined;
+  servers?: string;
+}
 
-/** `older`: nodes with a disk that was restored from an older copy. Only their sealed chunks can be too short, and checking them all takes long. */
-export async function checkReturned(control: ControlContext, checked: Checked, misfits: Misfits, older: Set<string>): Promise<void> {
-  for (const { id: node, registration } of control.chunkServers.list()) {
-    if (misfits.all || misfits.nodes.has(node)) continue;
-    try {
-      if (!checked.has(node) || checked.get(node) !== registration) await checkServer(control, node, sql`i.kind = 'random'`);
-      checked.set(node, registration);
-      if (!older.has(node)) continue;
-      await checkServer(control, node, sql`c.state = 'sealed'`);
-      older.delete(node);
-    } catch (error) {
-      control.ending.throwIfAborted();
-      control.log.warn({ node, error: messageOf(error) }, 'server.not-checked');
+export class ReturnedServers {
+  readonly #checks = new Map<string, Check>();
+  readonly #older = new Set<string>();
+
+  /** The node has a disk that was restored from an older copy. Only then are its sealed chunks checked too, which takes long. */
+  foundOlder(node: string): void {
+    this.#older.add(node);
+    this.#checks.delete(node);
+  }
+
+  async check(control: ControlContext, misfits: Misfits): Promise<void> {
+    const up = control.chunkServers.list();
+    const servers = up.map(({ registration }) => registration).join();
+    for (const { id: node, registration } of up) {
+      const last = this.#checks.get(node);
+      const isChecked = last !== undefined && last.registration === registration && (last.servers ?? servers) === servers;
+      if (isChecked || misfits.all || misfits.nodes.has(node)) continue;
+      const [check, isOlder]: [Check, boolean] = [{ registration }, this.#older.has(node)];
+      this.#checks.set(node, check);
+      try {
+        if (await checkServer(control, node, isOlder ? sql`(i.kind = 'random' or c.state = 'sealed')` : sql`i.kind = 'random'`))
+          check.servers = servers;
+        else if (isOlder) this.#older.delete(node);
+      } catch (error) {
+        this.#checks.delete(node);
+        control.ending.throwIfAborted();
+        control.log.warn({ node, error: messageOf(error) }, 'server.not-checked');
+      }
     }
   }
 }
 
-async function checkServer(control: ControlContext, node: string, which: SQL): Promise<void> {
+/** @returns whether a replica had a problem */
+async function checkServer(control: ControlContext, node: string, which: SQL): Promise<boolean> {
+  let hasProblems = false;
   for (let after = '', more = true; more; ) {
     control.ending.throwIfAborted();
     const page = await rows<InspectedChunk>(
@@ -53,6 +73,7 @@ async function checkServer(control: ControlContext, node: string, which: SQL): P
       AT_ONCE,
       () => !control.ending.aborted,
       async ({ chunk, kind, detail }) => {
+        hasProblems = true;
         const handling = kind === 'missing' ? dropLost(control, chunk, node) : reportBadReplica(control, { chunk, node, reason: detail });
         await handling.catch(unless('ENOENT'));
       },
@@ -60,4 +81,5 @@ async function checkServer(control: ControlContext, node: string, which: SQL): P
     more = page.length === PAGE;
     after = page.at(-1)?.id ?? '';
   }
+  return hasProblems;
 }

@@ -9,7 +9,7 @@ import type { NuwaClient } from '../../../nuwa/contract.ts';
 import { Pace } from '../../core/pace.ts';
 import type { MasterContext } from '../context.ts';
 import { healingOf } from '../settings.ts';
-import { type Checked, checkReturned } from './check-returned.ts';
+import { ReturnedServers } from './check-returned.ts';
 import { repairClaim } from './claim.ts';
 import type { ControlContext } from './context.ts';
 import { findDeviations } from './deviations.ts';
@@ -118,8 +118,7 @@ interface Duty {
 function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required<ControlOptions>): Duty[] {
   const pace = new Pace(Number.POSITIVE_INFINITY);
   const suspects: Suspects = new Map();
-  const checked: Checked = new Map();
-  const older = new Set<string>();
+  const returned = new ReturnedServers();
   let sweptAtMs = Number.NEGATIVE_INFINITY;
   let misfits: Misfits | undefined;
   let calm = { up: '', untilMs: 0 };
@@ -127,7 +126,7 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
     {
       name: 'mark',
       run: async () => {
-        misfits = await markStorage(control, (node) => older.add(node));
+        misfits = await markStorage(control, (node) => returned.foundOlder(node));
         return markMs;
       },
     },
@@ -153,7 +152,7 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
     {
       name: 'check',
       run: async () => {
-        if (misfits) await checkReturned(control, checked, misfits, older);
+        if (misfits) await returned.check(control, misfits);
         return mendMs;
       },
     },

@@ -17,7 +17,7 @@ import { reportBadReplica } from '../ops/report-bad-replica.ts';
 import { copyRandomReplica } from '../random/random-copy.ts';
 import { findRandomChunk } from '../random/random-rows.ts';
 import { DEAD } from './dead-nodes.ts';
-import { believed } from './judge-replica.ts';
+import { believed, judgeReplica } from './judge-replica.ts';
 
 /**
  * Copies one replica of a chunk to another node. With `from`, the old replica is removed in the same transaction in which the new one is added,
@@ -149,7 +149,7 @@ async function freeze(
 }
 
 /** Removes the replica without a copy if there are enough others on running servers. */
-async function dropIfEnough(context: MasterContext, { id, state, wanted, counted }: Chunk, from: string): Promise<boolean> {
+async function dropIfEnough(context: MasterContext, { id, state, length, wanted, counted }: Chunk, from: string): Promise<boolean> {
   const { chunkServers, db } = context;
   const isThere = (node: string): boolean => {
     const server = chunkServers.get(node);
@@ -157,7 +157,8 @@ async function dropIfEnough(context: MasterContext, { id, state, wanted, counted
   };
   if (state !== 'sealed' || counted.filter(isThere).length < wanted) return false;
   const others = await believed(context, id, counted.filter(isThere));
-  if (others.length < wanted) return false;
+  // A replica on a disk that was put back to a snapshot exists, but may be too short.
+  if (others.length < wanted || (await judgeReplica(context, id, others[0]!, length)).kind !== 'good') return false;
   return inTransaction(db, async (tx) => {
     await tx.execute(sql`select id from pangu.chunks where id = ${id} for update`);
     const left = await rows<{ node: string }>(tx, sql`select node from pangu.replicas where chunk = ${id}`);
