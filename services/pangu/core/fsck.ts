@@ -47,6 +47,8 @@ export interface ReplicaReport {
   node: string;
   /** Absent: nothing is wrong, or it is unknown. */
   problem?: { kind: 'bad' | 'missing' | 'unverified'; detail: string };
+  /** The problem is that its file is shorter than the chunk. */
+  isShort?: boolean;
   /** Readers may get data from it. Also true if only some of its blocks are damaged, or if its server cannot check it. */
   readable: boolean;
 }

@@ -1,4 +1,3 @@
-import postgres from 'postgres';
 import { expect, it, onTestFinished } from 'vitest';
 import { fsck } from '../../../services/pangu/client.ts';
 import { startPanguCluster } from '../../helpers/pangu-cluster.ts';
@@ -8,21 +7,18 @@ import { Nodes } from './durability/nodes.ts';
 it('repairs an older disk although nobody reads it, also if it is back before the others', async () => {
   const cluster = await startPanguCluster({
     nodes: ['n1', 'n2', 'n3'].map((id) => ({ id, rack: id })),
-    control: { mendMs: 100, markMs: 100 },
+    control: { mendMs: 100 },
   });
   onTestFinished(() => cluster.stop());
   const [{ pangu }, nodes, { masters }] = [cluster, new Nodes(cluster), replicasOf(cluster)];
   const files = [await pangu.open('/random', 'wx', { kind: 'random' }), await pangu.open('/append', 'wx')];
   for (const file of files) await file.write(Buffer.from('old')).then(() => file.sync());
-  await untilMarked(cluster.databaseUrl);
   nodes.snapshot('n1');
   for (const file of files) await file.write(Buffer.from('new')).then(() => file.close());
-  await untilMarked(cluster.databaseUrl);
 
   for (const node of cluster.nodes) await nodes.crash(node);
   nodes.rollBack('n1');
   await nodes.start('n1');
-  await untilMarked(cluster.databaseUrl);
   for (const node of ['n2', 'n3']) await nodes.start(node);
   await expect.poll(async () => (await fsck(cluster.cluster.kuafu, pangu.cluster, { verify: true })).problems).toEqual([]);
   const { entries } = await masters.ledger({ kinds: ['replicaBad'], limit: 10 });
@@ -31,13 +27,3 @@ it('repairs an older disk although nobody reads it, also if it is back before th
   for (const node of ['n2', 'n3']) await nodes.crash(node);
   for (const { path } of files) expect((await pangu.readFile(path)).toString()).toBe('oldnew');
 });
-
-/** Waits until the disk of n1 has confirmed some more generations of the storage. */
-async function untilMarked(databaseUrl: string): Promise<void> {
-  const sql = postgres(databaseUrl, { max: 1 });
-  const generationOf = async (which: postgres.Fragment): Promise<number> =>
-    Number((await sql`select max(generation) from pangu.parts where ${which}`)[0]!.max);
-  const now = await generationOf(sql`name = 'database'`);
-  await expect.poll(() => generationOf(sql`node = 'n1'`)).toBeGreaterThan(now + 3);
-  await sql.end();
-}

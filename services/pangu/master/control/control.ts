@@ -118,7 +118,6 @@ interface Duty {
 function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required<ControlOptions>): Duty[] {
   const pace = new Pace(Number.POSITIVE_INFINITY);
   const suspects: Suspects = new Map();
-  const returned = new ReturnedServers();
   let sweptAtMs = Number.NEGATIVE_INFINITY;
   let misfits: Misfits | undefined;
   let calm = { up: '', untilMs: 0 };
@@ -126,7 +125,7 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
     {
       name: 'mark',
       run: async () => {
-        misfits = await markStorage(control, (node) => returned.foundOlder(node));
+        misfits = await markStorage(control);
         return markMs;
       },
     },
@@ -149,13 +148,13 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
         return worked ? 0 : Math.max(mendMs, lookMs * PAUSE_SHARE);
       },
     },
-    {
+    ...[new ReturnedServers('random'), new ReturnedServers('sealed')].map((returned) => ({
       name: 'check',
       run: async () => {
         if (misfits) await returned.check(control, misfits);
         return mendMs;
       },
-    },
+    })),
     {
       name: 'sweep',
       run: async () => {

@@ -23,8 +23,7 @@ export interface Misfits {
   nodes: ReadonlySet<string>;
 }
 
-/** `onOlder`: called for a node with a disk that was restored from an older copy. */
-export async function markStorage(control: ControlContext, onOlder: (node: string) => void = () => {}): Promise<Misfits> {
+export async function markStorage(control: ControlContext): Promise<Misfits> {
   const { db, chunkServers, holder, log } = control;
   const mark = await inTransaction(db, async (tx) => {
     await assertControl(tx, holder);
@@ -36,7 +35,7 @@ export async function markStorage(control: ControlContext, onOlder: (node: strin
   await Promise.all(
     chunkServers.list().map(async ({ id: node }) => {
       try {
-        const misfits = await markServer(control, node, { mark, confirmed, onOlder });
+        const misfits = await markServer(control, node, mark, confirmed);
         for (const { disk, standing } of misfits) log.error({ node, disk, standing, database: mark }, 'storage.disk-does-not-fit');
         if (misfits.length > 0) nodes.add(node);
       } catch (error) {
@@ -74,7 +73,8 @@ interface Misfit {
 async function markServer(
   control: ControlContext,
   node: string,
-  { mark, confirmed, onOlder }: { mark: StorageMark; confirmed: ReadonlyMap<string, ConfirmedPart>; onOlder(node: string): void },
+  mark: StorageMark,
+  confirmed: ReadonlyMap<string, ConfirmedPart>,
 ): Promise<Misfit[]> {
   const { db, chunkServers, chunkServerAt } = control;
   const server = chunkServers.get(node);
@@ -93,10 +93,6 @@ async function markServer(
   for (const { disk, marked, before } of found) {
     const name = diskPart(disk);
     // A disk that was restored from an older copy is accepted: its missing and stale replicas are never read, and are repaired (check-returned.ts).
-    if (before && standingOf(before, mark, confirmed.get(name)?.generation) === 'older') {
-      control.log.warn({ node, disk, generation: before.generation }, 'storage.disk-is-older');
-      onOlder(node);
-    }
     if (marked || ours.includes(disk)) await confirmPart(db, { name, node, generation: mark.generation });
     else misfits.push({ disk, standing: before ? standingOf(before, mark, confirmed.get(name)?.generation) : 'unknown' });
   }

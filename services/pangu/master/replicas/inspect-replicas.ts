@@ -22,6 +22,8 @@ export interface InspectedChunk {
   version?: number;
 }
 
+type Problem = Pick<ReplicaReport, 'problem' | 'isShort'>;
+
 export interface Inspection {
   /** One report for each replica on a registered server, by chunk id. */
   reports: Map<string, ReplicaReport[]>;
@@ -59,7 +61,7 @@ export async function inspectReplicas(
     if (silent.includes(node)) return report(() => ({ readable: false }));
     try {
       const problems = await askServer(context, node, held);
-      report((chunk) => ({ problem: problems.get(chunk), readable: !problems.has(chunk) }));
+      report((chunk) => ({ ...problems.get(chunk), readable: !problems.has(chunk) }));
     } catch (error) {
       const isOutdated = hasCode(error, 'Unimplemented');
       if (isOutdated) found.outdated.push(node);
@@ -76,8 +78,8 @@ async function askServer(
   { chunkServers, chunkServerAt }: MasterContext,
   node: string,
   held: readonly InspectedChunk[],
-): Promise<Map<string, ReplicaReport['problem']>> {
-  const found = new Map<string, ReplicaReport['problem']>();
+): Promise<Map<string, Problem>> {
+  const found = new Map<string, Problem>();
   const server = chunkServerAt(chunkServers.get(node)!.address);
   for (let at = 0; at < held.length; at += INSPECT_MAX) {
     const some = held.slice(at, at + INSPECT_MAX);
@@ -86,7 +88,8 @@ async function askServer(
       .filter(({ random }) => random)
       .map(({ id: chunk, capacityBytes, version, stamp }) => ({ chunk, capacityBytes, version, stampMin: stamp }));
     const { problems } = await server.inspect({ node, chunks, randomChunks }, { timeoutMs: INSPECT_TIMEOUT_MS });
-    for (const { chunk, code, reason } of problems) found.set(chunk, { kind: code === 'NoChunk' ? 'missing' : 'bad', detail: reason });
+    for (const { chunk, code, reason } of problems)
+      found.set(chunk, { problem: { kind: code === 'NoChunk' ? 'missing' : 'bad', detail: reason }, isShort: code === 'BadRange' });
   }
   return found;
 }

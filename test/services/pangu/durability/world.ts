@@ -98,6 +98,7 @@ export class World {
   }
 
   async crash(...nodes: string[]): Promise<void> {
+    if (nodes.length === 0) return;
     this.#say(`crash ${nodes.join(' ')}`);
     await Promise.all(nodes.map((node) => this.nodes.crash(node)));
     await this.#check();
