@@ -1,4 +1,5 @@
 /** The files with which systemd runs the processes of Feitian. See systemd.service(5), systemd.kill(5) and systemd.exec(5). */
+import { CONTROLLERS } from '../../services/base/enable-controllers.ts';
 import { ROLE_NAMES, type RoleName } from '../roles.ts';
 
 export interface Unit {
@@ -47,11 +48,23 @@ export function roleUnit(roles: readonly RoleName[], facts: UnitFacts): Unit {
   });
 }
 
+/** Runs in the child group `.control`, where systemd puts the commands of a unit with `Delegate`. */
+const DISABLE_CONTROLLERS = [
+  'group=/sys/fs/cgroup$(sed -n s/^0:://p /proc/self/cgroup)',
+  `file=\${group%/.control}/cgroup.subtree_control`,
+  `test ! -e "$file" || echo ${CONTROLLERS.map((name) => `-${name}`).join(' ')} >"$file"`,
+].join('; ');
+
+const DELEGATE = ['# With --fence, Tubo makes control groups below that of this unit.', 'Delegate=yes'];
+
 const OF_TUBO = [
   '# Services go on through a restart or a crash of Tubo. At a stop or a power-off, Tubo ends them in good order.',
   'KillMode=process',
   'KillSignal=SIGINT',
   'RestartKillSignal=SIGTERM',
+  ...DELEGATE,
+  '# Services keep the control group alive, and cgroup v2 admits the next Tubo only if its children have no controllers.',
+  `ExecStopPost=-${commandLine(['/bin/sh', '-c', DISABLE_CONTROLLERS])}`,
 ];
 
 /** `options`: those of `feitian up`, with `--dir`. */
@@ -64,6 +77,7 @@ export function localClusterUnit(name: string, dir: string, options: readonly st
       `ExecStart=${commandLine([...facts.feitian, 'up', ...options])}`,
       `ExecStop=${commandLine([...facts.feitian, 'down', '--dir', dir])}`,
       'TimeoutStopSec=120',
+      ...DELEGATE,
     ],
   });
 }
@@ -104,7 +118,10 @@ function unitOf(name: string, facts: UnitFacts, lines: { unit: string[]; service
   };
 }
 
-const quoted = (word: string): string =>
-  /^[\w@:,./=+-]+$/.test(word) ? word : `"${word.replaceAll(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
+function quoted(word: string): string {
+  return /^[\w@:,./=+-]+$/.test(word) ? word : `"${word.replaceAll(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
+}
 
-const commandLine = (words: readonly string[]): string => words.map((word) => quoted(word).replaceAll('$', '$$$$')).join(' ');
+function commandLine(words: readonly string[]): string {
+  return words.map((word) => quoted(word).replaceAll('$', '$$$$')).join(' ');
+}

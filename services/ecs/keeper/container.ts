@@ -48,7 +48,7 @@ export async function startContainer({ machine, keys, boot, sandbox, disk, show,
   const [root, file, script] = [sandbox.at('root'), sandbox.at('device'), sandbox.at('first-boot')];
   const [layout, group, socket] = await Promise.all([
     findLayout((position, length) => disk.read(position, length), boot.diskBytes),
-    makeControlGroup(sandbox.name, boot),
+    makeControlGroup(sandbox, boot),
     serveDisk(() => DISK_BYTES_MAX),
     mkdir(root),
     writeFile(file, ''),

@@ -2,8 +2,10 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { enableControllers, LEAF_GROUP } from '../../base/enable-controllers.ts';
 import { MIB } from '../contract.ts';
 import type { Guest } from './guest.ts';
+import type { Sandbox } from './sandbox.ts';
 
 const PERIOD_US = 100_000;
 const PROCESSES_MAX = 16_384;
@@ -14,21 +16,25 @@ export interface ControlGroup extends Pick<Guest, 'use'> {
 }
 
 export async function makeControlGroup(
-  name: string,
+  { name, pid }: Pick<Sandbox, 'name' | 'pid'>,
   { cpu, memoryMiB }: { cpu: number; memoryMiB: number },
   root = '/sys/fs/cgroup',
 ): Promise<ControlGroup> {
   const isV2 = existsSync(join(root, 'cgroup.controllers'));
   // systemd in the container makes its own groups in the last two.
-  const hierarchies = isV2
-    ? ['']
-    : ['memory', 'cpu', 'cpuacct', 'pids', ...['systemd', 'unified'].filter((each) => existsSync(join(root, each)))];
-  const directories = hierarchies.map((each) => join(root, each, name));
+  const hierarchies = ['memory', 'cpu', 'cpuacct', 'pids', ...['systemd', 'unified'].filter((each) => existsSync(join(root, each)))];
+  const directories = isV2 ? [join(root, name, 'guest')] : hierarchies.map((each) => join(root, each, name));
   const pathOf = (file: string): string => join(root, isV2 ? '' : file.split('.')[0]!, name, file);
   const read = (file: string): Promise<string> => readFile(pathOf(file), 'utf8');
 
-  if (isV2) await writeFile(join(root, 'cgroup.subtree_control'), '+cpu +memory +pids');
   for (const directory of directories) await mkdir(directory, { recursive: true });
+  if (isV2) {
+    // The node's systemd takes away the controllers that its own units don't need, and their limits with them. It can't while a child passes them on.
+    for (const directory of [root, join(root, name)]) await enableControllers(directory);
+    // systemd-nspawn passes on only the controllers that the first process of the sandbox has.
+    await mkdir(join(root, name, LEAF_GROUP));
+    await writeFile(join(root, name, LEAF_GROUP, 'cgroup.procs'), String(pid));
+  }
   const quotaUs = Math.round(cpu * PERIOD_US);
   const limits = isV2
     ? { 'memory.max': memoryMiB * MIB, 'cpu.max': `${quotaUs} ${PERIOD_US}` }

@@ -6,12 +6,11 @@
  */
 import { readFileSync } from 'node:fs';
 import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { CONTROLLERS, enableControllers, LEAF_GROUP } from '../../base/enable-controllers.ts';
 import type { Resources } from '../contract.ts';
 import { PROCESSES_MAX, RUNNER_MIB } from './watch-use.ts';
 
-const CONTROLLERS = ['cpu', 'memory', 'pids'];
-const REST = 'rest';
 const CONTAINER = 'container-';
 /** The period of the processor quota in microseconds. */
 const PERIOD = 100_000;
@@ -38,7 +37,7 @@ export async function openControlGroups(own?: string): Promise<ControlGroups | u
     const directory = own ?? (await ownGroup());
     const available = (await readFile(join(directory, 'cgroup.controllers'), 'utf8')).split(/\s+/);
     if (!CONTROLLERS.every((name) => available.includes(name))) return undefined;
-    await share(directory);
+    await enableControllers(directory);
     for (const name of await readdir(directory)) if (name.startsWith(CONTAINER)) await rmdir(join(directory, name)).catch(() => {});
     let created = 0;
     return { create: (pid) => createGroup(join(directory, `${CONTAINER}${process.pid}-${++created}`), pid) };
@@ -50,21 +49,8 @@ export async function openControlGroups(own?: string): Promise<ControlGroups | u
 async function ownGroup(): Promise<string> {
   const path = /^0::(.*)$/m.exec(await readFile('/proc/self/cgroup', 'utf8'))![1]!;
   const mount = /^\S+ \S+ \S+ \/ (\S+) .* - cgroup2 /m.exec(await readFile('/proc/self/mountinfo', 'utf8'))![1]!;
-  return join(mount, path);
-}
-
-async function share(directory: string): Promise<void> {
-  const enable = () => writeFile(join(directory, 'cgroup.subtree_control'), CONTROLLERS.map((name) => `+${name}`).join(' '));
-  try {
-    await enable();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EBUSY') throw error;
-    const rest = join(directory, REST);
-    await mkdir(rest, { recursive: true });
-    const pids = (await readFile(join(directory, 'cgroup.procs'), 'utf8')).split('\n').filter(Boolean);
-    for (const pid of pids) await writeFile(join(rest, 'cgroup.procs'), pid).catch(() => {}); // it may have ended
-    await enable();
-  }
+  // Another Tubo, or an earlier one, has moved this process or its parent there.
+  return join(mount, basename(path) === LEAF_GROUP ? dirname(path) : path);
 }
 
 async function createGroup(directory: string, pid: number): Promise<ControlGroup> {

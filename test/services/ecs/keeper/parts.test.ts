@@ -41,8 +41,9 @@ test('a control group of version 2 gets its limits, and is measured', async () =
   const root = await mkdtemp(join(tmpdir(), 'feitian-test-cgroup-'));
   onTestFinished(() => rm(root, { recursive: true }));
   await writeFile(join(root, 'cgroup.controllers'), 'cpu memory pids');
-  const { directories, use } = await makeControlGroup('m', { cpu: 0.5, memoryMiB: 256 }, root);
-  expect(directories).toEqual([join(root, 'm')]);
+  const { directories, use } = await makeControlGroup({ name: 'm', pid: 4_711 }, { cpu: 0.5, memoryMiB: 256 }, root);
+  expect(directories).toEqual([join(root, 'm', 'guest')]);
+  expect(await readFile(join(root, 'm', 'cgroup.subtree_control'), 'utf8')).toBe('+cpu +memory +pids');
   const limits = await Promise.all(['cpu.max', 'memory.max'].map((file) => readFile(join(root, 'm', file), 'utf8')));
   expect(limits).toEqual(['50000 100000', '268435456']);
   await writeFile(join(root, 'm', 'cpu.stat'), 'usage_usec 1500000\nuser_usec 1\n');
