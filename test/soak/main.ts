@@ -5,6 +5,7 @@ const SOAKS: Record<
   string,
   () => Promise<{ run(options: { minutes: number; seed?: number; say: (line: string) => void }): void | Promise<void> }>
 > = {
+  cgroups: () => import('./cgroups.ts'),
   connections: () => import('./connections.ts'),
   day: () => import('./day.ts'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
