@@ -56,7 +56,8 @@ export class MovingDatabase {
     const { url, adminUrl } = (this.#access = await this.#accessTo(NAME));
     this.#publisherUrl = await this.#url('publisher', '--user', 'postgres');
     await query(this.#publisherUrl, 'create table orders (id int primary key); create publication orders for table orders');
-    for (const text of [SCHEMA, SECOND_DATABASE, `alter database ${NAME} set app.mode = 'live'`]) await query(url, text);
+    for (const text of [SCHEMA, SECOND_DATABASE]) await query(url, text);
+    await query(adminUrl, `alter database ${NAME} set app.mode = 'live'`);
     await query(inDatabase(url, 'second'), SECOND_SCHEMA);
     await query(adminUrl, `create subscription orders connection '${this.#publisherUrl}' publication orders`);
     // With this, a copy that read the file would start its subscription.
