@@ -17,8 +17,9 @@ const hasPip =
   spawnSync('python3', ['-m', 'pip', 'install', '--dry-run', '--quiet', '--target', join(tmpdir(), 'feitian-test-pip'), 'kazoo']).status ===
   0;
 if (!hasPip) console.warn('skipped: databases with standbys, since there is no python3 with pip that reaches a registry');
+/** The database of the page has a user for replication. */
 const hasPooler = await databasePrograms('this machine')
-  .pgbouncer()
+  .pgbouncer({ poolsReplication: true })
   .then(Boolean, () => false);
 
 /** What a Django project has besides what `django-admin startproject` makes. */
@@ -150,7 +151,7 @@ export const databasesPageSuite = (cluster: () => TestCluster) =>
     });
 
     test.skipIf(hasPooler)('says that pooling needs a recent PgBouncer', async () => {
-      expect(await refused('set', 'shop', '--pool')).toContain('needs PgBouncer 1.21 or newer');
+      expect(await refused('set', 'shop', '--pool')).toContain('needs PgBouncer 1.23 or newer');
     });
 
     test.skipIf(!hasPooler)('serves more clients than Postgres has connections, with a pool', async () => {
