@@ -81,7 +81,7 @@ describe('a backup of a whole cluster', () => {
       // Its holder is not in this cluster, so the lock can be had once his session has expired, under a higher token.
       expect((await restored.nuwa.lock('/locks/one')).token).toBeGreaterThan(held.token);
       expect((await restored.temporal.workflow.getHandle('slow').describe()).status.name).toBe('PAUSED');
-      expect(await feitian(['restored', 'resume', 'slow', '--dir', dir])).toMatchObject({ code: 0 });
+      expect(await feitian(['job', 'resume', 'slow', '--dir', dir])).toMatchObject({ code: 0 });
       await resultOf(restored.temporal.workflow.getHandle('slow'));
       expect(await outputLines(restored.pangu, '/out/slow')).toEqual(sortedLines([...files.values()]));
       expect((await feitian(['fs', 'fsck', '--deep', '--dir', dir])).stdout).toContain('clean');

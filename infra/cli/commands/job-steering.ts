@@ -52,15 +52,14 @@ const update = (name: string) =>
       const run = await existingJob(client, id);
       const { runId } = run;
       await assertMaySteer(cluster, id, await documentOf(client, run));
-      if (run.status.name === 'PAUSED' && name === 'resume' && args[0] === undefined) {
-        const paused = await pausedWorkflow(client, id);
-        if (paused) await resumeWorkflow(client, paused);
-      }
       const handle = client.workflow.getHandle(id, runId);
       const given = args.filter((each) => each !== undefined);
-      await sendUpdate(handle, name, given).catch((error: Error) => {
-        throw error.name === 'WorkflowNotFoundError' ? new Error(`${id} has ended already`) : error;
-      });
+      const pausedByRestore = name === 'resume' && given.length === 0 && run.status.name === 'PAUSED' && (await pausedWorkflow(client, id));
+      if (pausedByRestore) await resumeWorkflow(client, pausedByRestore);
+      else
+        await sendUpdate(handle, name, given).catch((error: Error) => {
+          throw error.name === 'WorkflowNotFoundError' ? new Error(`${id} has ended already`) : error;
+        });
       return { id, runId, progress: await handle.query<JobProgress>('progress') };
     },
     ({ progress }) => progressLine(progress),
