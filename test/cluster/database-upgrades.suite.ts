@@ -44,7 +44,9 @@ export const databaseUpgradesSuite = (cluster: () => TestCluster) =>
       test('returns to the old version if it fails half way', async () => {
         // Version 18 lacks this column, which pg_upgrade notices only when it makes the view.
         await query(url, 'create view writes as select wal_write from pg_stat_wal');
-        expect(await refused('upgrade', 'aged', '--version', '18')).toMatch(/aged stays on Postgres 17, with all its data. pg_upgrade failed: column "wal_write" does not exist, at VIEW writes. Change or drop/);
+        expect(await refused('upgrade', 'aged', '--version', '18')).toMatch(
+          /aged stays on Postgres 17, with all its data. pg_upgrade failed: column "wal_write" does not exist, at VIEW writes. Change or drop/,
+        );
         await writesAgain();
         expect([await version(), await writers.lost(), (await status('aged')).state]).toEqual([17, [], 'ready']);
         await expect.poll(versionsOnDisk).toEqual(['17', '17']);
