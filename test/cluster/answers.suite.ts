@@ -39,7 +39,7 @@ export const answersSuite = (cluster: () => TestCluster) =>
       const clients = Promise.all(Array.from({ length: 8 }, client));
       try {
         expect((await push({ status: "url === '/cart' ? 500 : 200" })).stderr).toMatch(
-          /answers worse: (\d+) of \1 requests got 5xx.*before: 0 of/,
+          /answers worse: [1-9]\d* of \d+ requests got 5xx.*before: 0 of/, // requests that are still open count too
         );
         const forced = await run('dayu', 'deploy', 'hello', 'v3', '--health', 'none', '--bake', '0', '--wait');
         expect([forced.code, await runs()]).toEqual([0, 'v3']);
