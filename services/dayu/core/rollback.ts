@@ -12,14 +12,18 @@ const ADDRESS = /^[a-z][a-z0-9+.:-]*:\/\//i;
 const isKeptIn = ({ values, secrets = {} }: Variables, name: string): boolean =>
   Object.hasOwn(secrets, name) || ADDRESS.test(values[name] ?? '');
 
-/** The variables for a version that ran with `earlier`. */
-export function rollbackVariables(earlier: Variables, newest: Variables): Variables {
-  const isKept = (name: string): boolean => isKeptIn(earlier, name) || isKeptIn(newest, name);
-  const values = Object.fromEntries([
+/** The variables for a version that ran with `earlier`. Addresses are those that run, because a rollout may have failed with the newest ones. */
+export function rollbackVariables({ earlier, running, newest }: Record<'earlier' | 'running' | 'newest', Variables>): Variables {
+  const { secrets } = newest;
+  const isKept = (name: string): boolean => [earlier, running, newest].some((each) => isKeptIn(each, name));
+  // A secret that has become a plain value is only in the newest configuration.
+  const replacesSecret = (name: string): boolean => Object.hasOwn(running.secrets ?? {}, name);
+  const values = [
     ...Object.entries(earlier.values).filter(([name]) => !isKept(name)),
-    ...Object.entries(newest.values).filter(([name]) => isKept(name)),
-  ]);
-  return { values, ...(newest.secrets ? { secrets: newest.secrets } : {}) };
+    ...Object.entries(running.values).filter(([name]) => isKept(name)),
+    ...Object.entries(newest.values).filter(([name]) => replacesSecret(name)),
+  ].filter(([name]) => !Object.hasOwn(secrets ?? {}, name));
+  return { values: Object.fromEntries(values), ...(secrets ? { secrets } : {}) };
 }
 
 /** The names of the variables that differ. A secret that is set to the same text again keeps its encrypted form. */
@@ -35,7 +39,7 @@ export function describeVariables({ running, earlier, next }: Record<'running' |
   const changed = changedVariables(running, next);
   const describe = (name: string): string => {
     if ([running, earlier, next].some((each) => isKeptIn(each, name)))
-      return `${name} takes the change that was made since the last rollout`;
+      return `${name} takes its newest value, which has passed no rollout yet`;
     const [from, to] = [running, next].map(({ values }) => (Object.hasOwn(values, name) ? JSON.stringify(values[name]) : 'not set'));
     return `${name}: ${from} → ${to}`;
   };

@@ -25,7 +25,9 @@ export async function prepareRollback({ db }: MasterContext, request: Request<'p
       });
     }
     const earlier = target.configuration;
-    const next = rollbackVariables(earlier, newest);
+    const runs = now.placements.find((placement) => placement.version !== version) ?? now.placements[0] ?? (await desiredOf(tx, now));
+    const [running] = await deploymentsOf(tx, application, runs ? [runs] : []);
+    const next = rollbackVariables({ earlier, running: running?.configuration ?? newest, newest });
 
     const store = async (): Promise<Configuration> => {
       const rows = [next, newest].map((each, i) => ({ ...each, application, by: user, version: newest.version + 1 + i }));
@@ -34,8 +36,6 @@ export async function prepareRollback({ db }: MasterContext, request: Request<'p
     };
     const { version: configuration } = [earlier, newest].find((each) => changedVariables(each, next).length === 0) ?? (await store());
 
-    const runs = now.placements.find((placement) => placement.version !== version) ?? now.placements[0] ?? (await desiredOf(tx, now));
-    const [running] = await deploymentsOf(tx, application, runs ? [runs] : []);
     const returning = changedVariables(next, newest);
     const changes = [
       ...describeVariables({ running: running?.configuration ?? newest, earlier, next }),

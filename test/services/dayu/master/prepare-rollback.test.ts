@@ -67,6 +67,16 @@ it('names a secret that was changed but not yet rolled out', async () => {
   await set('mail', {}, { PASSWORD: 'valid' });
   expect(await rollBack('mail')).toEqual({
     variables: { PASSWORD: 'valid' },
-    changes: ['PASSWORD takes the change that was made since the last rollout'],
+    changes: ['PASSWORD takes its newest value, which has passed no rollout yet'],
+  });
+});
+
+it('keeps the address that runs, and not one with which a rollout has failed', async () => {
+  await deploy('web', 'v1', { API: 'http://old.localhost' });
+  await deploy('web', 'v2', { API: 'http://new.localhost' });
+  await set('web', { API: 'http://broken.localhost', CACHE: 'redis://untried' });
+  expect(await rollBack('web')).toEqual({
+    variables: { API: 'http://new.localhost' },
+    changes: ['API stays as it is now', 'the next deploy, push or restart uses the newer API, CACHE again, unless you change that'],
   });
 });
