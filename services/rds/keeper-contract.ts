@@ -23,6 +23,10 @@ const inventorySchema = z.object({
   collations: z.array(z.object({ name: z.string(), recorded: z.string(), actual: z.string().nullable() })),
   subscriptions: names,
   logicalSlots: names,
+  /** Also those of standbys. */
+  physicalSlots: names,
+  /** Those with rows, as `database.schema.table`. Only a primary has any. */
+  unloggedTables: names,
 });
 export type Inventory = z.output<typeof inventorySchema>;
 
@@ -31,7 +35,12 @@ export const buildRecordSchema = z.object({ bin: z.string(), version: z.string()
 export type BuildRecord = z.output<typeof buildRecordSchema>;
 
 /** `notes`: what the restore or upgrade that made the files has changed or left out. `rebuiltIndexes`: since Postgres started. */
-const inspectionSchema = z.object({ inventory: inventorySchema.optional(), notes: names, rebuiltIndexes: z.int() });
+const inspectionSchema = z.object({
+  inventory: inventorySchema.optional(),
+  notes: names,
+  rebuiltIndexes: z.int(),
+  revertedSettings: names,
+});
 export type Inspection = z.output<typeof inspectionSchema>;
 
 export const instanceSchema = z.object({
@@ -58,6 +67,8 @@ export const instanceSchema = z.object({
   lostSlots: z.array(z.string()).optional(),
   /** Subscriptions that ran before the indexes were rebuilt for another collation version. */
   doubtfulSubscriptions: names.optional(),
+  /** A note on each setting of `alter system` that the keeper has taken back since it started. */
+  revertedSettings: names.optional(),
   /** Of the primary. */
   backups: archiveStatusSchema.extend({ check: checkSchema.optional() }).optional(),
   /** The last segment of the log that the primary no longer has to archive. */

@@ -50,6 +50,9 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       expect(await refused('set', 'solo', 'fsync=off')).toContain('fsync is set by Feitian');
       expect(await refused('switchover', 'solo')).toContain('solo has no standby');
       expect(await refused('restore', 'solo', '--to', '2001-01-01')).toContain('cannot be restored');
+      await query(url, 'create unlogged table cache as select 1 as n');
+      expect(await refused('set', 'solo', '--leave', before.nodes[0]!)).toContain('would empty its unlogged tables: solo.public.cache');
+      await query(url, 'drop table cache');
       expect((await status('solo')).record).toEqual(before);
       expect(JSON.parse(await rds('ls', '--json'))).toHaveLength(1);
       const shrink = await feitian(['dayu', 'shrink', before.nodes[0]!, '--wait', '--dir', cluster().dir]);
@@ -61,6 +64,14 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       expect(await query(await rds('url', 'solo', '--user', 'postgres'), 'show shared_preload_libraries')).toEqual([
         { shared_preload_libraries: '' },
       ]);
+    });
+
+    test('takes back a setting of alter system with which it cannot start, and says so', async () => {
+      await query(await rds('url', 'solo', '--user', 'postgres'), `alter system set shared_preload_libraries = 'misspelled'`);
+      expect(await rds('restart', 'solo')).toMatch(/"alter system set shared_preload_libraries" was taken back.*misspelled/);
+      expect((await status('solo')).problems).toMatchObject([{ problem: expect.stringContaining('was taken back') }]);
+      await rds('restart', 'solo');
+      expect((await status('solo')).state).toBe('ready');
     });
 
     test('loses no row when its node is killed, and never starts without its files', async () => {

@@ -37,7 +37,7 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
     const isReplicated = database.isReplicated || added.length > 0;
     let extensions: string[] = [];
     if (added.length > 0 && guardsMoves()) {
-      extensions = await prepareMove(run, { changesPrimary: !staying.includes(primaryIn(run, facts)) });
+      extensions = await prepareMove(run, staying.includes(primaryIn(run, facts)) ? 'newStandby' : 'newPrimary');
       facts = await run.look();
     }
     const poolsReplication = startsPoolingReplication(before, after) && patched('pools-replication');

@@ -44,27 +44,50 @@ export async function switchTo(run: DatabaseRun, to: string, nodes: readonly str
 
 async function checkTakeover(run: DatabaseRun, to: string): Promise<void> {
   const inspections = await run.inspect();
-  const used = extensionsIn(inspections);
+  const used = namesIn(inspections, 'extensions');
   const missing = inspections[to]?.inventory?.missingExtensions.filter((name) => used.includes(name)).join(', ');
   if (missing)
     throw failure('ProgramMissing', `${to} lacks the extension ${missing}, so it can't be the primary of ${run.name}. Install it there`);
   const lacking = inspections[to]?.inventory?.collations.find(({ actual }) => actual === null);
   if (lacking)
     throw failure('ProgramMissing', `Postgres on ${to} lacks the library of the collation ${lacking.name}. Install a build with ICU there`);
-  warnOfSlots(run, inspections);
+  warnOfLosses(run, inspections);
 }
 
-const extensionsIn = (inspections: Inspections): string[] => [
-  ...new Set(Object.values(inspections).flatMap((each) => each?.inventory?.extensions ?? [])),
+type Listed = 'extensions' | 'logicalSlots' | 'physicalSlots' | 'unloggedTables';
+
+const namesIn = (inspections: Inspections, what: Listed): string[] => [
+  ...new Set(Object.values(inspections).flatMap((each) => each?.inventory?.[what] ?? [])),
 ];
 
-/** For a change of the primary. */
-function warnOfSlots(run: DatabaseRun, inspections: Inspections): void {
-  const slots = Object.values(inspections).flatMap((each) => each?.inventory?.logicalSlots ?? []);
-  const warning = `Logical replication slots do not move to a new primary, so their clients must begin again: ${slots.join(', ')}`;
-  if (slots.length === 0 || run.notes.has(warning)) return;
+/** Says it now, and in the result. */
+function warn(run: DatabaseRun, what: string, names: readonly string[]): void {
+  const warning = `${what}: ${names.join(', ')}`;
+  if (names.length === 0 || run.notes.has(warning)) return;
   run.step(warning);
   run.notes.add(warning);
+}
+
+/** For a change of the primary. */
+function warnOfLosses(run: DatabaseRun, inspections: Inspections): void {
+  const slots = namesIn(inspections, 'logicalSlots');
+  warn(run, 'Logical replication slots do not move to a new primary, so their clients must begin again', slots);
+  warnOfUnlogged(run, inspections);
+}
+
+/** Patroni starts every Postgres in recovery, which empties them. */
+function warnOfUnlogged(run: DatabaseRun, inspections: Inspections): void {
+  if (run.database.isReplicated) warn(run, 'This empties the unlogged tables', namesIn(inspections, 'unloggedTables'));
+}
+
+/** Call this before a database with one instance gets another. Its users may rely on unlogged tables, which a clean restart has kept so far. */
+function refuseUnlogged({ name }: DatabaseRun, inspections: Inspections): void {
+  const tables = namesIn(inspections, 'unloggedTables');
+  if (tables.length > 0)
+    throw failure(
+      'NotPossible',
+      `${name} is unchanged, because another instance would empty its unlogged tables: ${tables.join(', ')}. Keep their rows with "alter table … set logged", or truncate them`,
+    );
 }
 
 export function noteRebuild(run: DatabaseRun, inspections: Inspections): void {
@@ -73,16 +96,21 @@ export function noteRebuild(run: DatabaseRun, inspections: Inspections): void {
 
 /**
  * Call this before the files meet another build. Keepers that still run an earlier release of Feitian would not check it, so they are restarted.
- * `changesPrimary`: another instance will take over. @returns the extensions that the build must have
+ * @returns the extensions that the build must have
  */
-export async function prepareMove(run: DatabaseRun, { changesPrimary }: { changesPrimary: boolean }): Promise<string[]> {
+export async function prepareMove(run: DatabaseRun, move: 'minor' | 'major' | 'newStandby' | 'newPrimary'): Promise<string[]> {
   let inspections = await run.inspect();
   if (Object.values(inspections).includes(null)) {
     await restartAll(run);
     inspections = await run.inspect();
   }
-  if (changesPrimary) warnOfSlots(run, inspections);
-  return extensionsIn(inspections);
+  const { isReplicated, nodes } = run.database;
+  if (nodes.length === 1 && (move === 'newPrimary' || (move === 'newStandby' && !isReplicated))) refuseUnlogged(run, inspections);
+  if (move === 'newPrimary') warnOfLosses(run, inspections);
+  if (move === 'major') warnOfUnlogged(run, inspections);
+  // Under Patroni, all physical slots are its own.
+  if (move !== 'minor' && !isReplicated) warn(run, 'This drops the physical replication slots', namesIn(inspections, 'physicalSlots'));
+  return namesIn(inspections, 'extensions');
 }
 
 /** Starts all keepers anew: the standbys one by one, then the primary, after it has handed over. */
@@ -97,10 +125,12 @@ export async function restartAll(run: DatabaseRun): Promise<void> {
   }
   if (primary !== undefined) {
     if (standbys.length > 0) await switchTo(run, (await run.look()).synchronous ?? standbys[0]!, nodes);
+    else if (run.database.isReplicated) warnOfUnlogged(run, await run.inspect());
     await run.deploy([primary], { restart: true });
   }
   await run.untilReady(nodes);
   await restartWhereNeeded(run, nodes);
+  for (const note of Object.values(await run.inspect()).flatMap((each) => each?.revertedSettings ?? [])) run.notes.add(note);
 }
 
 /** A standby can lower some limits, such as `max_connections`, only after its primary has. */

@@ -31,7 +31,7 @@ export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
 
 async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
   const { name, nodes, build } = run.database;
-  const extensions = await prepareMove(run, { changesPrimary: false });
+  const extensions = await prepareMove(run, 'minor');
   const newest = await run.prepare(nodes, { ...needsOf(run.database), extensions, newest: true });
   if (nodes.every((node, i) => facts.versions[node] === newest[i]) && !hasOddBuild(await run.inspect())) {
     const limit = extensions.length === 0 ? '' : ` with its extensions (${extensions.join(', ')})`;
@@ -60,7 +60,7 @@ const describe = ({ versions }: Facts): string => `Postgres ${[...new Set(Object
 
 async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
   const { name, id, nodes, version: from } = run.database;
-  const extensions = await prepareMove(run, { changesPrimary: false });
+  const extensions = await prepareMove(run, 'major');
   await run.prepare(nodes, { ...needsOf(run.database), extensions, tools: true });
   await run.prepare(nodes, { ...needsOf(run.database), extensions, tools: true, version: to });
   await run.untilReady(nodes);

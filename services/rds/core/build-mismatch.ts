@@ -17,7 +17,12 @@ export const notesOnRebuild = (indexes: number): string[] =>
   indexes === 0 ? [] : [`Rebuilt ${quantity(indexes, 'index', 'indexes')}, because this build of Postgres has other collation rules`];
 
 export function buildFindings({ name }: Pick<Database, 'name'>, instances: readonly DatabaseInstance[]): Finding[] {
-  return instances.flatMap(({ node, state, problem, build, doubtfulSubscriptions }): Finding[] => {
+  return instances.flatMap(({ node, state, problem, build, doubtfulSubscriptions, revertedSettings }): Finding[] => {
+    if (revertedSettings && !doubtfulSubscriptions && servesReads(build?.inventory))
+      return revertedSettings.map((note) => ({
+        problem: `on ${node}, ${note}`,
+        advice: `set it again with a value that works. This warning ends with: feitian rds restart ${name}`,
+      }));
     if (doubtfulSubscriptions)
       return [
         {

@@ -1,7 +1,7 @@
 /** What a database needs of its build of Postgres, and what a move of its files could leave behind. */
 import { collationsInUse } from '../../archive/client.ts';
 import type { Inventory } from '../keeper-contract.ts';
-import { databaseNames, type Socket, withSql } from './connect.ts';
+import { databaseNames, type Socket, type Sql, withSql } from './connect.ts';
 import { subscriptionsOf } from './subscriptions.ts';
 
 /** The database is gone, or so damaged that it admits nobody. That must not keep the others closed. */
@@ -26,11 +26,25 @@ export async function inventoryOf(socket: Socket): Promise<Inventory> {
       missingExtensions: distinct(extensions.filter((name) => !available.has(name))),
       collations: [...new Map(collations.map((each) => [`${each.name} ${each.recorded}`, each])).values()],
       subscriptions: (await subscriptionsOf(sql)).map(({ name }) => name),
-      logicalSlots: (await sql`select slot_name from pg_replication_slots where slot_type = 'logical' and not temporary order by 1`).map(
-        ({ slot_name }) => slot_name,
-      ),
+      logicalSlots: await slotsOf(sql, 'logical'),
+      physicalSlots: await slotsOf(sql, 'physical'),
+      unloggedTables: distinct(found.flatMap((each) => each.unloggedTables)),
     };
   });
+}
+
+async function slotsOf(sql: Sql, type: 'logical' | 'physical'): Promise<string[]> {
+  const rows = await sql`select slot_name from pg_replication_slots where slot_type = ${type} and not temporary order by 1`;
+  return rows.map(({ slot_name }) => slot_name);
+}
+
+/** By the size of their files, because `pg_relation_size` would wait for the lock of a table. */
+async function unloggedTablesIn(sql: Sql): Promise<string[]> {
+  const rows = await sql`select format('%I.%I.%I', current_database(), nspname, relname) as name
+    from pg_class c join pg_namespace n on n.oid = relnamespace
+    where case when relpersistence = 'u' and relkind = 'r' and not pg_is_in_recovery()
+      then (pg_stat_file(pg_relation_filepath(c.oid), true)).size > 0 end`;
+  return rows.map(({ name }) => name);
 }
 
 const inventoryIn = (socket: Socket, database: string) =>
@@ -39,6 +53,7 @@ const inventoryIn = (socket: Socket, database: string) =>
     async (sql) => ({
       extensions: (await sql`select extname from pg_extension where extname <> 'plpgsql'`).map(({ extname }): string => extname),
       collations: await collationsInUse(sql),
+      unloggedTables: await unloggedTablesIn(sql),
     }),
     database,
   );

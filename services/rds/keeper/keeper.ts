@@ -21,6 +21,7 @@ import { readNotes } from './notes.ts';
 import { RULES_FILE, withPrivatePostgres } from './private-postgres.ts';
 import { InstanceRoutes } from './routes.ts';
 import { GaveUp, RunningInstance } from './running.ts';
+import { revertUnstartable } from './startable-settings.ts';
 import { pauseSubscriptions } from './subscriptions.ts';
 import { type Upgrade, upgradeData } from './upgrade-data.ts';
 
@@ -49,6 +50,7 @@ export class Keeper {
   #duty: { duty: Duty; over: AbortController } | undefined;
   #state: DatabaseInstance['state'] = 'starting';
   #problem: string | undefined;
+  readonly #revertedSettings: string[] = [];
 
   constructor(options: KeeperOptions, database: Database) {
     this.#options = options;
@@ -71,7 +73,8 @@ export class Keeper {
   get status(): DatabaseInstance {
     const { node } = this.#options.surroundings;
     const running = this.running?.status;
-    return { node, revision: 0, state: this.#state, ...running, problem: running?.problem ?? this.#problem };
+    const reverted = this.#revertedSettings.length > 0 ? { revertedSettings: this.#revertedSettings } : {};
+    return { node, revision: 0, state: this.#state, ...running, ...reverted, problem: running?.problem ?? this.#problem };
   }
 
   /** Call this with each new record; undefined if the database is gone. */
@@ -90,7 +93,8 @@ export class Keeper {
   async inspect(): Promise<Inspection> {
     const { running } = this;
     const notes = await readNotes(this.#options.surroundings.home, this.#database.version);
-    return { inventory: await running?.takeInventory(), notes, rebuiltIndexes: running?.guard.rebuiltIndexes ?? 0 };
+    const inventory = await running?.takeInventory();
+    return { inventory, notes, rebuiltIndexes: running?.guard.rebuiltIndexes ?? 0, revertedSettings: this.#revertedSettings };
   }
 
   async upgradeOf(to: number, signal: AbortSignal): Promise<Upgrade> {
@@ -215,10 +219,15 @@ export class Keeper {
     const { version, nodes, isReplicated } = this.#database;
     const build = await this.#builds.choose(version, isReplicated);
     const isAlone = nodes.length === 1 && !existsSync(surroundings.home.at(`${version}/standby.signal`));
-    if (isAlone && (await this.#builds.inventory())?.subscriptions.length !== 0) {
-      const files = { ...surroundings, bin: build.bin, directory: String(version), signal };
+    const files = { ...surroundings, bin: build.bin, directory: String(version), signal };
+    // A full disk has no room for the trial, and must not keep Postgres down.
+    const reverted = await revertUnstartable(files, settingsOf(this.#database)).catch((error) => {
+      surroundings.log.warn({ error: reasonOf(error) }, 'settings.not_tried');
+      return [];
+    });
+    this.#revertedSettings.push(...reverted);
+    if (isAlone && (await this.#builds.inventory())?.subscriptions.length !== 0)
       await withPrivatePostgres(files, settingsOf(this.#database), pauseSubscriptions);
-    }
     return build;
   }
 

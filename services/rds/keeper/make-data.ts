@@ -2,6 +2,7 @@
 import { rename } from 'node:fs/promises';
 import { adoptCollations, replayLog, type Span, unpackBase } from '../../archive/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
+import { hasCode } from '../../base/errors.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { notesOnRebuild } from '../core/build-mismatch.ts';
@@ -16,6 +17,7 @@ import { inventoryOf } from './inventory.ts';
 import { writeNotes } from './notes.ts';
 import { applyRoles, renameCopy } from './owner.ts';
 import { type Files, withPrivatePostgres } from './private-postgres.ts';
+import { revertUnstartable } from './startable-settings.ts';
 import { detachSubscriptions } from './subscriptions.ts';
 import { readSystemSettings, storedSystemSettings, writeSystemSettings } from './system-settings.ts';
 
@@ -40,6 +42,8 @@ export interface Source {
   build?: BuildRecord | undefined;
 }
 
+const NO_LIBRARY = /^Postgres has ended: FATAL: +could not (access file|load library)/;
+
 /** Runs `use` when the moment is restored. It gets the settings of `alter system` in the base backup, which do not apply to this Postgres. */
 export async function restoreInto<T>(
   files: Files,
@@ -57,9 +61,15 @@ export async function restoreInto<T>(
   await writeSystemSettings(home, directory, []);
   // Extensions may have tables or indexes whose log only their library can replay.
   const libraries = ofBase.filter(({ name }) => name === 'shared_preload_libraries').map(({ name, value }) => [name, value]);
-  return await replayLog({ ...source, dataDir, runAs }, (recovery) =>
-    withPrivatePostgres(files, { ...settings, ...Object.fromEntries(libraries), ...recovery }, (socket) => use(socket, ofBase)),
-  );
+  return await replayLog({ ...source, dataDir, runAs }, (recovery) => {
+    const replay = (more: Settings): Promise<T> =>
+      withPrivatePostgres(files, { ...settings, ...more, ...recovery }, (socket) => use(socket, ofBase));
+    // The original may never have started with them. If the log does need one, the replay fails.
+    return replay(Object.fromEntries(libraries)).catch((error) => {
+      if (libraries.length === 0 || !hasCode(error, 'PostgresFailed') || !NO_LIBRARY.test(error.reason)) throw error;
+      return replay({});
+    });
+  });
 }
 
 /** `source`: for a restore. Errors: PostgresFailed, ProgramMissing, and those of the archive. */
@@ -77,7 +87,7 @@ export async function makeData(
       await writeSystemSettings(made.home, made.directory, restored);
       return notes;
     });
-    await writeNotes(made.home, version, notes);
+    await writeNotes(made.home, version, [...notes, ...(await revertUnstartable(made, settings))]);
   } else {
     await initialize(made, version);
     await withPrivatePostgres(made, settings, async (socket) => {
@@ -99,10 +109,12 @@ async function adoptCopy(socket: Socket, database: Database, { moment, build }: 
       `the backup uses the extension ${missing}, which Postgres ${version} lacks on this node. Install it, and restore again`,
     );
   const slots = build?.inventory.logicalSlots.join(', ');
+  const unlogged = build?.inventory.unloggedTables.join(', ');
   return [
     ...notesOnRebuild(await adoptCollations(inDatabaseAt(socket))),
     ...(await renameCopy(socket, database, origin!.name, key)),
     ...(await detachSubscriptions(socket, takesPlaceOf(name, origin!) && moment === 'latest')),
+    ...(unlogged ? [`Backups lack the rows of unlogged tables, so these are empty: ${unlogged}`] : []),
     ...(slots ? [`Backups have no replication slots, so it lacks these: ${slots}`] : []),
   ];
 }

@@ -37,7 +37,7 @@ export async function renameCopy(socket: Socket, database: Database, from: strin
   if (!keepsOwner) return [];
   await withSql(socket, (sql) => copyRoleSettings(sql, old, own));
   return [
-    `Its user ${name} acts as the role ${owner}, because a schema or the code of the database depends on that name. Only session_user is ${name}`,
+    `Its user ${name} acts as the role ${owner}, because a schema or the code of the database depends on that name. But session_user is ${name}, so a policy or function that uses it behaves differently than in the original`,
   ];
 }
 

@@ -9,7 +9,7 @@ import { readKept, writeKept } from './kept-values.ts';
 /** The stored settings when this instance last had them. It tells which side has changed. */
 const SYNCED_FILE = 'system-settings.conf';
 const fileIn = (directory: string | number): string => `${directory}/postgresql.auto.conf`;
-const readText = (home: Home, name: string): Promise<string | undefined> =>
+export const readText = (home: Home, name: string): Promise<string | undefined> =>
   readFile(home.at(name), 'utf8').catch((error) => {
     if (!hasErrno(error, 'ENOENT')) throw error;
     return undefined;

@@ -7,7 +7,16 @@ import { primary, shop, standby } from './records.ts';
 const buildWith = (more: Partial<Inventory>): BuildRecord => ({
   bin: '/usr/bin',
   version: '18.6',
-  inventory: { extensions: [], missingExtensions: [], collations: [], subscriptions: [], logicalSlots: [], ...more },
+  inventory: {
+    extensions: [],
+    missingExtensions: [],
+    collations: [],
+    subscriptions: [],
+    logicalSlots: [],
+    physicalSlots: [],
+    unloggedTables: [],
+    ...more,
+  },
 });
 const SAME = buildWith({ collations: [{ name: '"de-x-icu"', recorded: '153.80', actual: '153.80' }] });
 const OTHER = buildWith({ collations: [{ name: '"de-x-icu"', recorded: '153.80', actual: '153.121' }] });

@@ -1,6 +1,6 @@
 /** What a keeper checks and changes in files that have moved, on a real Postgres. A changed collation is one whose recorded version was overwritten. */
 import { once } from 'node:events';
-import { chown, mkdtemp, realpath, rm } from 'node:fs/promises';
+import { chown, mkdir, mkdtemp, realpath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import postgres from 'postgres';
@@ -16,7 +16,9 @@ import { inventoryOf } from '../../../../services/rds/keeper/inventory.ts';
 import { initialize } from '../../../../services/rds/keeper/make-data.ts';
 import { applyRoles, renameCopy } from '../../../../services/rds/keeper/owner.ts';
 import { RULES_FILE, withPrivatePostgres } from '../../../../services/rds/keeper/private-postgres.ts';
+import { revertUnstartable } from '../../../../services/rds/keeper/startable-settings.ts';
 import { pauseSubscriptions, resumeSubscriptions } from '../../../../services/rds/keeper/subscriptions.ts';
+import { readSystemSettings } from '../../../../services/rds/keeper/system-settings.ts';
 import { verifyCopy } from '../../../../services/rds/keeper/verify-copy.ts';
 import { rejectedParameters } from '../../../../services/rds/rejected-parameters.ts';
 import { shop } from '../core/records.ts';
@@ -142,6 +144,34 @@ test('only the subscriptions that were paused are resumed', async () => {
   await run('alter subscription "On" disable');
   await resumeSubscriptions(socket);
   expect(await enabled()).toBeNull();
+});
+
+test('the inventory names the unlogged tables that have rows, also while they are locked', async () => {
+  await run('create unlogged table "Cache" as select 1 as n; create unlogged table unused (n int)');
+  const holder = postgres({ host: socket.sockets, port: socket.port, user: 'postgres', database: 'shop', max: 1 });
+  await holder.unsafe('begin; lock table "Cache"');
+  expect((await inventoryOf(socket).finally(() => holder.end())).unloggedTables).toEqual(['shop.public."Cache"']);
+  await run('drop table "Cache", unused');
+});
+
+test('a setting with which Postgres would not start returns to its last value, and the others stay', async () => {
+  const own = await mkdtemp(join(home.real, 'stopped-'));
+  await mkdir(join(own, 'data'));
+  if (home.runAs) await chown(own, home.runAs.uid, home.runAs.gid);
+  const stopped = { ...home, real: own, sockets: own, at: (name: string | number) => join(own, String(name)) };
+  await writeOwn(stopped, RULES_FILE, 'local all all trust\n');
+  const files = { home: stopped, output: { write() {} }, bin, directory: 'data', signal: new AbortController().signal };
+  const start = async (...lines: string[]) => {
+    await writeOwn(stopped, 'data/postgresql.auto.conf', lines.join('\n'));
+    const notes = await revertUnstartable(files, settingsOf(shop()));
+    return [notes, (await readSystemSettings(stopped, 'data')).map(({ line }) => line).sort()];
+  };
+  const [good, typo] = ["shared_preload_libraries = 'auto_explain'", "shared_preload_libraries = 'auto_explain, pg_stat_statments'"];
+  expect(await start(good)).toEqual([[], [good]]);
+  expect(await start(typo, "work_mem = '9MB'", "superuser_reserved_connections = '500'")).toEqual([
+    [expect.stringMatching(/shared_preload_libraries.*"pg_stat_statments"/), expect.stringContaining('superuser_reserved_connections')],
+    [good, "work_mem = '9MB'"],
+  ]);
 });
 
 test('a build is asked for its parameters and extensions', async () => {

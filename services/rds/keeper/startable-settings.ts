@@ -1,0 +1,74 @@
+/**
+ * `alter system` accepts values with which Postgres cannot start, such as a misspelled library, and only SQL could take them back. So new settings are first
+ * tried on an empty data directory.
+ */
+import { hasCode } from '../../base/errors.ts';
+import { ADMIN } from '../contract.ts';
+import type { Settings } from '../core/postgres-settings.ts';
+import { isCarried, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
+import { runTool } from './child.ts';
+import { discard, writeOwn } from './home.ts';
+import { type Files, withPrivatePostgres } from './private-postgres.ts';
+import { readSystemSettings, readText, writeSystemSettings } from './system-settings.ts';
+
+/** The settings that were last found to start. */
+const TRIED_FILE = 'tried-settings.conf';
+const PROBE = 'probe';
+
+/** These name files of the data directory, which the empty one lacks. */
+const isTried = (setting: SystemSetting): boolean => isCarried(setting) && !setting.name.startsWith('ssl');
+
+/** Takes back the new settings of a stopped Postgres with which it would not start. @returns a note for each */
+export async function revertUnstartable(files: Files, settings: Settings): Promise<string[]> {
+  const { home, directory } = files;
+  const all = await readSystemSettings(home, directory);
+  const before = parseSystemSettings((await readText(home, TRIED_FILE)) ?? '');
+  const wanted = all.filter(isTried);
+  const fresh = wanted.filter(({ line }) => !before.some((each) => each.line === line));
+  if (fresh.length === 0) return [];
+
+  const notes: string[] = [];
+  const kept = await withProbe(files, settings, async (failureWith) => {
+    if ((await failureWith(wanted)) === undefined) return wanted;
+    let working = before.filter(({ name }) => wanted.some((each) => each.name === name));
+    // Then something else is wrong, and the start says what.
+    if ((await failureWith(working)) !== undefined) return undefined;
+    for (const setting of fresh) {
+      const next = [...working.filter(({ name }) => name !== setting.name), setting];
+      const failure = await failureWith(next);
+      if (failure === undefined) working = next;
+      else notes.push(`"alter system set ${setting.name}" was taken back, because Postgres does not start with it (${failure})`);
+    }
+    return working;
+  });
+  if (!kept) return [];
+  if (notes.length > 0) await writeSystemSettings(home, directory, [...all.filter((each) => !isTried(each)), ...kept]);
+  await writeOwn(home, TRIED_FILE, systemSettingsText(kept));
+  return notes;
+}
+
+type FailureWith = (tried: readonly SystemSetting[]) => Promise<string | undefined>;
+
+async function withProbe<T>(given: Files, settings: Settings, use: (failureWith: FailureWith) => Promise<T>): Promise<T> {
+  const files = { ...given, directory: PROBE };
+  const { home, bin, signal } = files;
+  await discard(home, PROBE);
+  try {
+    await runTool(
+      files,
+      [`${bin}/initdb`, '--pgdata', home.at(PROBE), '--username', ADMIN, '--auth=reject', '--locale=C', '--no-sync'],
+      signal,
+    );
+    return await use(async (tried) => {
+      await writeSystemSettings(home, PROBE, tried);
+      try {
+        return await withPrivatePostgres(files, { ...settings, archive_mode: 'off' }, async () => undefined);
+      } catch (error) {
+        if (!hasCode(error, 'PostgresFailed')) throw error;
+        return error.reason.replace(/^Postgres has ended: (FATAL: +)?/, '');
+      }
+    });
+  } finally {
+    await discard(home, PROBE);
+  }
+}
