@@ -10,7 +10,7 @@ const ADMITS_NOBODY = /^(3D000|55000|58P01|XX00\d)$/;
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].sort();
 
 export async function inventoryOf(socket: Socket): Promise<Inventory> {
-  const found = [];
+  const found: Awaited<ReturnType<typeof inventoryIn>>[] = [];
   for (const database of await databaseNames(socket)) {
     const one = await inventoryIn(socket, database).catch((error) => {
       if (error.severity !== 'FATAL' || !ADMITS_NOBODY.test(error.code)) throw error;
