@@ -31,7 +31,8 @@ export async function pauseWorkflows(client: Client, workflows: readonly Workflo
   const waiting = new Map<string, Map<string, Run>>();
   for (const workflow of workflows) {
     const { workflowId, runId, taskQueue } = workflow;
-    if (await scheduleTask(client, workflow))
+    if (await isDelayed(client, workflow)) unpausable.push(workflow);
+    else if (await scheduleTask(client, workflow))
       waiting.set(taskQueue, (waiting.get(taskQueue) ?? new Map()).set(runId, { workflowId, runId }));
     else if (!(await pause(client, workflow))) unpausable.push(workflow);
   }
@@ -53,7 +54,14 @@ export async function pauseWorkflows(client: Client, workflows: readonly Workflo
   return unpausable;
 }
 
-/** @returns false if there is no task to wait for: the workflow waits for its start time, or retries a task, which leaves no event in the history */
+/** Temporal cannot pause a workflow that waits for its first task: after a start delay, for its cron time, or before a retry. */
+async function isDelayed(client: Client, { workflowId, runId, startTime, executionTime }: WorkflowExecutionDescription): Promise<boolean> {
+  if (!executionTime || executionTime <= startTime) return false;
+  const { events } = await client.workflow.getHandle(workflowId, runId).fetchHistory();
+  return !events?.some((event) => event.workflowTaskScheduledEventAttributes);
+}
+
+/** @returns false if there is no task to wait for: the workflow retries a task, which leaves no event in the history */
 async function scheduleTask(client: Client, { workflowId, runId, raw }: WorkflowExecutionDescription): Promise<boolean> {
   if ((raw.pendingWorkflowTask?.attempt ?? 0) > 1) return false;
   const handle = client.workflow.getHandle(workflowId, runId);

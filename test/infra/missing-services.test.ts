@@ -8,7 +8,7 @@ const releases = (web: object) => ['v1', 'v2'].map((version) => ({ version, desc
 const shop = (more: object = {}) =>
   ({
     ...{ application: 'shop', releases: releases({ instances: 2 }), desired: { version: 'v1', configuration: 0 } },
-    ...{ placements: [on('a'), on('b')], ...more },
+    ...{ placements: [on('a'), on('b')], configuration: { values: {} }, ...more },
   }) as unknown as Application;
 const instance = (node: string, more: object = {}) => ({ application: 'shop', role: 'web', node, state: 'healthy', ...more }) as Instance;
 const agent = (node: string, more: object = {}): AgentReport => ({ node, instances: [instance(node, more)], applications: ['shop'] });
@@ -28,6 +28,12 @@ test.each<[string, object, AgentReport[], RegExp | undefined]>([
   ['a node is down', {}, [agent('a')], /has 1 of 2 .*no answer from b/],
   ['an instance crashes', {}, [agent('a'), agent('b', { state: 'failed', message: 'exit code 3' })], /failed on b: exit code 3/],
   ['it was restored with no placement', { placements: [], held: true }, [], /to start it: feitian dayu start shop/],
+  [
+    'it was restored with bindings',
+    { placements: [], held: true, configuration: { values: { API: 'http://api.localhost:1', MODE: 'a' }, secrets: { DATABASE_URL: 'x' } } },
+    [],
+    /API, DATABASE_URL may still lead to the original's/,
+  ],
   ['a rollout stopped halfway', { placements: [on('a'), on('b', 'v2')] }, [agent('a'), agent('b')], /runs v1 .* and v2 .*stopped halfway/],
   ['the nodes that a person chose have left', { releases: releases({}), placements: [] }, [], /runs nowhere/],
   ['its removal is unfinished', { rollout: { state: 'failed', reason: 'not removed: a' } }, [], /not yet removed from a, b/],

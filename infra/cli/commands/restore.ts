@@ -86,7 +86,9 @@ async function restore(place: string, flags: RestoreFlags): Promise<Told> {
   const text = [`${resolve(dir)}: the cluster ${cluster} as it was at ${asOf}. To start it:`, `  feitian up --dir ${dir}${name}`];
   if (isLeftOut(parts.files))
     text.push(`The bytes of files are not in this backup (${parts.files.leftOut}): the cluster only has their names.`);
-  const unpausable = (paused?.unpausable ?? []).map((id) => `${id} was running, and is terminated, because Temporal could not pause it`);
+  const unpausable = (paused?.unpausable ?? []).map(
+    (id) => `${id} is terminated, because Temporal could not pause it. If you need it, start it again with the input from its history`,
+  );
   text.push(
     'The original may still run, so services, machines and databases stay down until you start them.',
     ...(paused ? describePaused(paused, dir) : [NOT_PAUSED]),

@@ -6,6 +6,7 @@ import type { Application, Instance } from '../../../services/dayu/contract.ts';
 import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
 import { oneLine } from '../../../services/dayu/core/details.ts';
 import { countInstances, isRemovalUnfinished } from '../../../services/dayu/core/instances.ts';
+import { bindingsIn } from '../../../services/dayu/core/rollback.ts';
 import { isRunning } from '../../temporal/running-workflows.ts';
 import type { Membership } from './cluster.ts';
 import { AGENT_TIMEOUT_MS, askAgents, dayuMasterOf } from './dayu.ts';
@@ -122,5 +123,9 @@ function howToStart(service: Application, command: (words: string) => string): s
   if (program === 'ecs') return `it is a machine; to start it: ${command(`ecs start ${name}`)}`;
   if (program !== undefined) return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
   const isMixed = placements.some(({ version }) => version !== placements[0]!.version);
-  return `to start it: ${command(`dayu ${isMixed ? `deploy ${application} VERSION` : `start ${application}`} --wait`)}`;
+  const bindings = service.held ? bindingsIn(service.configuration).join(', ') : '';
+  const caution =
+    bindings &&
+    `its variables ${bindings} may still lead to the original's databases and services, so read "Bindings" in docs/backup.md first; `;
+  return `${caution}to start it: ${command(`dayu ${isMixed ? `deploy ${application} VERSION` : `start ${application}`} --wait`)}`;
 }

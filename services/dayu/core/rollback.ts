@@ -12,6 +12,10 @@ const ADDRESS = /^[a-z][a-z0-9+.:-]*:\/\//i;
 const isKeptIn = ({ values, secrets = {} }: Variables, name: string): boolean =>
   Object.hasOwn(secrets, name) || ADDRESS.test(values[name] ?? '');
 
+/** The secrets and addresses: variables that may lead to a database or another service. */
+export const bindingsIn = (variables: Variables): string[] =>
+  Object.keys({ ...variables.values, ...variables.secrets }).filter((name) => isKeptIn(variables, name));
+
 /** The variables for a version that ran with `earlier`. Addresses are those that run, because a rollout may have failed with the newest ones. */
 export function rollbackVariables({ earlier, running, newest }: Record<'earlier' | 'running' | 'newest', Variables>): Variables {
   const { secrets } = newest;

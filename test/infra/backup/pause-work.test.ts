@@ -105,6 +105,20 @@ test('a resumed workflow runs to its end, whatever its workflow task was doing',
   });
 });
 
+test('workflows that wait for their start time are terminated and named', async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'feitian-test-pause-'));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  await withScratchTemporal(dir, join(dir, 'temporal.log'), async (client) => {
+    await client.workflow.start('fuxiJob', { workflowId: 'delayed', taskQueue, startDelay: '30 days' });
+    await client.workflow.start('fuxiJob', { workflowId: 'cron', taskQueue, cronSchedule: '0 0 29 2 *' });
+    const due = await client.workflow.start('fuxiJob', { workflowId: 'due', taskQueue, startDelay: '1s' });
+    await expect.poll(async () => (await due.describe()).raw.pendingWorkflowTask).toBeTruthy();
+    const { workflows, unpausable } = await pauseWork(client, Date.now());
+    expect([workflows.map(({ workflowId }) => workflowId), unpausable.sort()]).toEqual([['due'], ['cron', 'delayed']]);
+    expect(await Promise.all(unpausable.map((id) => runStatus(client, id)))).toEqual(['TERMINATED', 'TERMINATED']);
+  });
+});
+
 test('workflows are terminated and named if the server cannot pause them', async () => {
   const executable = { type: 'existing-path' as const, path: (await ensureTemporalCli()).path };
   const extraArgs = ['--dynamic-config-value', 'frontend.WorkflowPauseEnabled=false'];
