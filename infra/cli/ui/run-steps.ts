@@ -80,6 +80,8 @@ async function start(client: Client, work: SteppedWork, document: object): Promi
       if ((error as Error).name !== 'WorkflowExecutionAlreadyStartedError') throw error;
     }
     const other = await client.workflow.getHandle(workflowId).describe();
+    if (other.status.name === 'PAUSED')
+      throw new Error(`another change of ${name} is paused. If a restore has paused it, end it: feitian restored terminate ${workflowId}`);
     if (!cancels && other.type !== waitsFor) throw new Error(`another change of ${name} is under way; wait until it has ended: ${status}`);
     const handle = client.workflow.getHandle(workflowId, other.runId);
     say(cancels ? `cancelling ${other.type}, which is changing ${name} …` : `waiting while the cluster changes ${name} by itself …`);

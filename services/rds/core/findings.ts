@@ -37,8 +37,10 @@ export function findingsOf(database: Database, instances: readonly DatabaseInsta
 function withoutPrimary({ name, nodes }: Database, instances: readonly DatabaseInstance[]): Finding {
   const isLost = nodes.some((node) => !instances.some((each) => each.node === node));
   const problem = `no primary answers${nodes.length > 1 ? '; only the standby that has every confirmed commit can take over' : ''}`;
-  if (!isLost) return { problem, advice: `if that lasts, see: feitian rds logs ${name}` };
-  return { problem, advice: 'bring its nodes back. If their disks are lost, see "When all instances are lost" in docs/databases.md' };
+  const first = isLost ? 'if its nodes are down, bring them back' : `if that lasts, see: feitian rds logs ${name}`;
+  const lost =
+    'If the disks of its instances are lost, or the cluster was restored from a backup, see "When all instances are lost" in docs/databases.md';
+  return { problem, advice: `${first}. ${lost}` };
 }
 
 function ofPrimary(database: Database, { standbys = [], disk, backups, lostSlots = [] }: DatabaseInstance): Finding[] {

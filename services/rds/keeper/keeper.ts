@@ -234,12 +234,14 @@ export class Keeper {
   /** Waits for a primary, which Patroni would look for only every 10 s. Then removes what an interrupted copy has left, with which Patroni would do nothing. */
   async #prepareCopy(signal: AbortSignal): Promise<PostgresBuild> {
     const { version } = this.#database;
+    const { home, output } = this.#options.surroundings;
     this.#state = 'starting';
+    output.write(`its files are not in ${home.real}, so it waits for a primary to copy them from`);
     for (; ; await pause(LOOK_FOR_PRIMARY_MS, signal)) {
       signal.throwIfAborted();
       const primary = await this.#primary();
       if (!primary) continue;
-      await discard(this.#options.surroundings.home, version);
+      await discard(home, version);
       return await this.#builds.choose(version, true, primary.build);
     }
   }

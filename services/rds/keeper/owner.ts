@@ -2,7 +2,7 @@
  * The owner of a restored database. It logs in with the name of the copy. Usually the role is just renamed. But where the database depends on the name, by the
  * schema `"$user"` or by `current_user`, the role stays as it is, and the copy's user acts as that role, like every user who may write.
  */
-import type { Database } from '../contract.ts';
+import { type Database, RdsError } from '../contract.ts';
 import { inEachDatabase, quoteName, type Socket, type Sql, withSql } from './connect.ts';
 import { applyUsers } from './users.ts';
 
@@ -30,6 +30,8 @@ export async function renameCopy(socket: Socket, database: Database, from: strin
   const keepsOwner = name !== from && owner === from && (await inEachDatabase(socket, (sql) => dependsOnName(sql, owner))).includes(true);
   if (name !== from)
     await withSql(socket, async (sql) => {
+      if ((await sql`select from pg_database where datname = ${name}`).length > 0)
+        throw new RdsError('NotPossible', `${from} has a further database named ${name} inside it; restore it under another name`);
       if (!keepsOwner && name !== owner) await sql.unsafe(`alter role ${old} rename to ${own}`);
       await sql.unsafe(`alter database ${old} rename to ${own}`);
     });

@@ -112,9 +112,11 @@ async function failedStartsOf(tx: Queryable, application: string): Promise<Recor
 async function putAside(context: MasterContext, { application }: Rollout, holder: Holder): Promise<void> {
   if (await endIfDead(context, application, holder)) return;
   const { workflowId, version } = holder;
+  const paused =
+    context.restoredAtMs === undefined ? '' : `. If the restore has paused it, end it: feitian restored terminate ${workflowId}`;
   throw new DayuError(
     'RolloutInProgress',
-    `${workflowId} is rolling out ${application} ${version}; to watch it, run: feitian dayu watch ${application}`,
+    `${workflowId} is rolling out ${application} ${version}; to watch it, run: feitian dayu watch ${application}${paused}`,
     { details: { workflowId } },
   );
 }
