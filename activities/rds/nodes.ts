@@ -26,6 +26,10 @@ export interface DatabaseFacts {
   versions: Record<string, string>;
   /** Nodes that run with old parameters. */
   needRestart: string[];
+  /** Notes on settings of `alter system` that keepers have taken back. Absent in the histories of older versions. */
+  revertedSettings?: string[];
+  /** Those with rows, as the primary last saw them. */
+  unloggedTables?: string[] | undefined;
   /** Set if the tables of OTS are in it. */
   hasOtsTables?: true;
 }
@@ -70,6 +74,8 @@ export function createNodeActivities(services: RdsServices) {
         synchronous: primary?.standbys?.find(({ isSynchronous }) => isSynchronous)?.node,
         versions: Object.fromEntries(instances.flatMap(({ node, version }) => (version ? [[node, version]] : []))),
         needRestart: instances.filter(({ needsRestart }) => needsRestart).map(({ node }) => node),
+        revertedSettings: instances.flatMap(({ revertedSettings = [] }) => revertedSettings),
+        unloggedTables: primary?.build?.inventory.unloggedTables,
         ...(otsPlace && parsePlace(otsPlace.value)?.database === database.name ? { hasOtsTables: true } : {}),
       };
     },

@@ -35,12 +35,7 @@ export const buildRecordSchema = z.object({ bin: z.string(), version: z.string()
 export type BuildRecord = z.output<typeof buildRecordSchema>;
 
 /** `notes`: what the restore or upgrade that made the files has changed or left out. `rebuiltIndexes`: since Postgres started. */
-const inspectionSchema = z.object({
-  inventory: inventorySchema.optional(),
-  notes: names,
-  rebuiltIndexes: z.int(),
-  revertedSettings: names,
-});
+const inspectionSchema = z.object({ inventory: inventorySchema.optional(), notes: names, rebuiltIndexes: z.int() });
 export type Inspection = z.output<typeof inspectionSchema>;
 
 export const instanceSchema = z.object({

@@ -66,11 +66,13 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       ]);
     });
 
-    test('takes back a setting of alter system with which it cannot start, and says so', async () => {
-      await query(await rds('url', 'solo', '--user', 'postgres'), `alter system set shared_preload_libraries = 'misspelled'`);
+    test('takes back a setting of alter system with which it could not start, and says so', async () => {
+      const admin = await rds('url', 'solo', '--user', 'postgres');
+      await query(admin, `alter system set shared_preload_libraries = 'misspelled'`);
+      await expect
+        .poll(async () => (await status('solo')).problems)
+        .toMatchObject([{ problem: expect.stringContaining('was taken back') }]);
       expect(await rds('restart', 'solo')).toMatch(/"alter system set shared_preload_libraries" was taken back.*misspelled/);
-      expect((await status('solo')).problems).toMatchObject([{ problem: expect.stringContaining('was taken back') }]);
-      await rds('restart', 'solo');
       expect((await status('solo')).state).toBe('ready');
     });
 

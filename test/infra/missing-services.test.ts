@@ -32,7 +32,7 @@ test.each<[string, object, AgentReport[], RegExp | undefined]>([
     'it was restored with bindings',
     { placements: [], held: true, configuration: { values: { API: 'http://api.localhost:1', MODE: 'a' }, secrets: { DATABASE_URL: 'x' } } },
     [],
-    /API, DATABASE_URL may still lead to the original's/,
+    /API, DATABASE_URL may still lead to the original's.*to start it: feitian dayu deploy shop v1/,
   ],
   ['a rollout stopped halfway', { placements: [on('a'), on('b', 'v2')] }, [agent('a'), agent('b')], /runs v1 .* and v2 .*stopped halfway/],
   ['the nodes that a person chose have left', { releases: releases({}), placements: [] }, [], /runs nowhere/],

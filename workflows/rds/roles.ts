@@ -1,6 +1,6 @@
 /** Steps that change who is the primary, or restart instances. */
 import { changedCollations, notesOnRebuild } from '../../services/rds/core/build-mismatch.ts';
-import { type DatabaseRun, type Facts, failure, type Inspections, long, orUndo } from './run.ts';
+import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long, orUndo } from './run.ts';
 
 /** Takes back what an interrupted workflow has left in the record, and starts the keepers that are missing. */
 export async function reopen(run: DatabaseRun): Promise<Facts> {
@@ -72,12 +72,12 @@ function warn(run: DatabaseRun, what: string, names: readonly string[]): void {
 function warnOfLosses(run: DatabaseRun, inspections: Inspections): void {
   const slots = namesIn(inspections, 'logicalSlots');
   warn(run, 'Logical replication slots do not move to a new primary, so their clients must begin again', slots);
-  warnOfUnlogged(run, inspections);
+  warnOfUnlogged(run, namesIn(inspections, 'unloggedTables'));
 }
 
 /** Patroni starts every Postgres in recovery, which empties them. */
-function warnOfUnlogged(run: DatabaseRun, inspections: Inspections): void {
-  if (run.database.isReplicated) warn(run, 'This empties the unlogged tables', namesIn(inspections, 'unloggedTables'));
+function warnOfUnlogged(run: DatabaseRun, tables: readonly string[]): void {
+  if (run.database.isReplicated) warn(run, 'This empties the unlogged tables', tables);
 }
 
 /** Call this before a database with one instance gets another. Its users may rely on unlogged tables, which a clean restart has kept so far. */
@@ -107,7 +107,7 @@ export async function prepareMove(run: DatabaseRun, move: 'minor' | 'major' | 'n
   const { isReplicated, nodes } = run.database;
   if (nodes.length === 1 && (move === 'newPrimary' || (move === 'newStandby' && !isReplicated))) refuseUnlogged(run, inspections);
   if (move === 'newPrimary') warnOfLosses(run, inspections);
-  if (move === 'major') warnOfUnlogged(run, inspections);
+  if (move === 'major') warnOfUnlogged(run, namesIn(inspections, 'unloggedTables'));
   // Under Patroni, all physical slots are its own.
   if (move !== 'minor' && !isReplicated) warn(run, 'This drops the physical replication slots', namesIn(inspections, 'physicalSlots'));
   return namesIn(inspections, 'extensions');
@@ -125,12 +125,13 @@ export async function restartAll(run: DatabaseRun): Promise<void> {
   }
   if (primary !== undefined) {
     if (standbys.length > 0) await switchTo(run, (await run.look()).synchronous ?? standbys[0]!, nodes);
-    else if (run.database.isReplicated) warnOfUnlogged(run, await run.inspect());
+    else if (run.database.isReplicated) warnOfUnlogged(run, facts.unloggedTables ?? []);
+    // For the notes of this keeper, before it is restarted.
+    if (standbys.length > 0 && guardsMoves()) await run.look();
     await run.deploy([primary], { restart: true });
   }
   await run.untilReady(nodes);
   await restartWhereNeeded(run, nodes);
-  for (const note of Object.values(await run.inspect()).flatMap((each) => each?.revertedSettings ?? [])) run.notes.add(note);
 }
 
 /** A standby can lower some limits, such as `max_connections`, only after its primary has. */

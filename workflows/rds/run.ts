@@ -117,8 +117,11 @@ export class DatabaseRun {
     );
   }
 
-  look(): Promise<Facts> {
-    return quick.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
+  async look(): Promise<Facts> {
+    const facts = await quick.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
+    // A keeper forgets them when it is restarted.
+    for (const note of facts.revertedSettings ?? []) this.notes.add(note);
+    return facts;
   }
 
   async inspect(): Promise<Inspections> {

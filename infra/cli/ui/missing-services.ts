@@ -124,8 +124,10 @@ function howToStart(service: Application, command: (words: string) => string): s
   if (program !== undefined) return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
   const isMixed = placements.some(({ version }) => version !== placements[0]!.version);
   const bindings = service.held ? bindingsIn(service.configuration).join(', ') : '';
+  // `start` would use the configuration that ran, and not a corrected one.
+  const version = (!isMixed && service.desired?.version) || 'VERSION';
   const caution =
     bindings &&
     `its variables ${bindings} may still lead to the original's databases and services, so read "Bindings" in docs/backup.md first; `;
-  return `${caution}to start it: ${command(`dayu ${isMixed ? `deploy ${application} VERSION` : `start ${application}`} --wait`)}`;
+  return `${caution}to start it: ${command(`dayu ${isMixed || bindings ? `deploy ${application} ${version}` : `start ${application}`} --wait`)}`;
 }

@@ -32,6 +32,8 @@ export interface GuardOptions {
   database(): Database;
   /** Called with each inventory that differs from the last one. */
   onInventory(inventory: Inventory): Promise<void>;
+  /** Takes back settings of `alter system` with which Postgres would not start again. */
+  trySettings(): Promise<void>;
   signal: AbortSignal;
 }
 
@@ -118,9 +120,12 @@ export class BuildGuard {
   }
 
   async #check(role: Role): Promise<Inventory> {
-    const { surroundings, socket, database, onInventory } = this.#options;
+    const { surroundings, socket, database, onInventory, trySettings } = this.#options;
     const [{ home }, { version }] = [surroundings, database()];
-    const systemSettings = systemSettingsText(await readSystemSettings(home, version));
+    const read = async (): Promise<string> => systemSettingsText(await readSystemSettings(home, version));
+    // Before they reach the standbys and the backups.
+    if ((await read()) !== this.#systemSettings) await trySettings();
+    const systemSettings = await read();
     await syncSystemSettings(home, version, socket, role === 'primary');
     const inventory = await inventoryOf(socket);
     const hasChanged = changedCollations(inventory).length > 0;

@@ -18,7 +18,7 @@ import { discard, hasData, writeOwn } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
 import { makeData } from './make-data.ts';
 import { readNotes } from './notes.ts';
-import { RULES_FILE, withPrivatePostgres } from './private-postgres.ts';
+import { type Files, RULES_FILE, withPrivatePostgres } from './private-postgres.ts';
 import { InstanceRoutes } from './routes.ts';
 import { GaveUp, RunningInstance } from './running.ts';
 import { revertUnstartable } from './startable-settings.ts';
@@ -93,8 +93,7 @@ export class Keeper {
   async inspect(): Promise<Inspection> {
     const { running } = this;
     const notes = await readNotes(this.#options.surroundings.home, this.#database.version);
-    const inventory = await running?.takeInventory();
-    return { inventory, notes, rebuiltIndexes: running?.guard.rebuiltIndexes ?? 0, revertedSettings: this.#revertedSettings };
+    return { inventory: await running?.takeInventory(), notes, rebuiltIndexes: running?.guard.rebuiltIndexes ?? 0 };
   }
 
   async upgradeOf(to: number, signal: AbortSignal): Promise<Upgrade> {
@@ -178,6 +177,7 @@ export class Keeper {
       keepersAlive: async () => (await this.#options.keepers.of(this.#database)).size,
       instances: () => this.#options.keepers.instances(this.#database),
       onInventory: (inventory) => this.#builds.record(inventory),
+      trySettings: () => this.#trySettings({ ...surroundings, bin: build.bin, directory: String(version), signal }, true),
       onProblem,
       signal,
     });
@@ -220,15 +220,19 @@ export class Keeper {
     const build = await this.#builds.choose(version, isReplicated);
     const isAlone = nodes.length === 1 && !existsSync(surroundings.home.at(`${version}/standby.signal`));
     const files = { ...surroundings, bin: build.bin, directory: String(version), signal };
-    // A full disk has no room for the trial, and must not keep Postgres down.
-    const reverted = await revertUnstartable(files, settingsOf(this.#database)).catch((error) => {
-      surroundings.log.warn({ error: reasonOf(error) }, 'settings.not_tried');
-      return [];
-    });
-    this.#revertedSettings.push(...reverted);
+    await this.#trySettings(files);
     if (isAlone && (await this.#builds.inventory())?.subscriptions.length !== 0)
       await withPrivatePostgres(files, settingsOf(this.#database), pauseSubscriptions);
     return build;
+  }
+
+  /** A full disk has no room for the trial, and must not keep Postgres down. */
+  async #trySettings(files: Files, isRunning = false): Promise<void> {
+    try {
+      this.#revertedSettings.push(...(await revertUnstartable(files, settingsOf(this.#database), isRunning)));
+    } catch (error) {
+      this.#options.surroundings.log.warn({ error: reasonOf(error) }, 'settings.not_tried');
+    }
   }
 
   /** Waits for a primary, which Patroni would look for only every 10 s. Then removes what an interrupted copy has left, with which Patroni would do nothing. */

@@ -19,7 +19,7 @@ import { applyRoles, renameCopy } from './owner.ts';
 import { type Files, withPrivatePostgres } from './private-postgres.ts';
 import { revertUnstartable } from './startable-settings.ts';
 import { detachSubscriptions } from './subscriptions.ts';
-import { readSystemSettings, storedSystemSettings, writeSystemSettings } from './system-settings.ts';
+import { markSynced, readSystemSettings, storedSystemSettings, writeSystemSettings } from './system-settings.ts';
 
 /** The order of text does not depend on a library of the machine, so it is the same on all nodes and in all builds. */
 export async function initialize(files: Files, version: number): Promise<void> {
@@ -85,9 +85,12 @@ export async function makeData(
       const restored = (await storedSystemSettings(socket)) ?? ofBase.filter(isCarried);
       const notes = [...(await adoptCopy(socket, database, source, key)), ...notesOnLeftOut(ofBase)];
       await writeSystemSettings(made.home, made.directory, restored);
+      await markSynced(made.home, restored);
       return notes;
     });
     await writeNotes(made.home, version, [...notes, ...(await revertUnstartable(made, settings))]);
+    // Patroni would keep the high limits of the recovery, which stay in the control file until the next start.
+    if (database.isReplicated) await withPrivatePostgres(made, settings, async () => {});
   } else {
     await initialize(made, version);
     await withPrivatePostgres(made, settings, async (socket) => {

@@ -53,7 +53,7 @@ export class GaveUp extends Error {
 
 export interface RunningOptions
   extends Pick<BackupsOptions, 'surroundings' | 'database' | 'store' | 'primary' | 'signal'>,
-    Pick<GuardOptions, 'onInventory'> {
+    Pick<GuardOptions, 'onInventory' | 'trySettings'> {
   build: PostgresBuild;
   routes: InstanceRoutes;
   /** As the record was when the keeper started. */

@@ -13,13 +13,13 @@ import { readSystemSettings, readText, writeSystemSettings } from './system-sett
 
 /** The settings that were last found to start. */
 const TRIED_FILE = 'tried-settings.conf';
-const PROBE = 'probe';
+const PROBE = 'settings-trial';
 
 /** These name files of the data directory, which the empty one lacks. */
 const isTried = (setting: SystemSetting): boolean => isCarried(setting) && !setting.name.startsWith('ssl');
 
-/** Takes back the new settings of a stopped Postgres with which it would not start. @returns a note for each */
-export async function revertUnstartable(files: Files, settings: Settings): Promise<string[]> {
+/** Takes back the new settings with which Postgres would not start. @returns a note for each */
+export async function revertUnstartable(files: Files, settings: Settings, isRunning = false): Promise<string[]> {
   const { home, directory } = files;
   const all = await readSystemSettings(home, directory);
   const before = parseSystemSettings((await readText(home, TRIED_FILE)) ?? '');
@@ -29,7 +29,10 @@ export async function revertUnstartable(files: Files, settings: Settings): Promi
 
   const notes: string[] = [];
   const kept = await withProbe(files, settings, async (failureWith) => {
-    if ((await failureWith(wanted)) === undefined) return wanted;
+    const first = await failureWith(wanted);
+    if (first === undefined) return wanted;
+    // The running Postgres may have the memory that the trial lacks. Its next start decides.
+    if (isRunning && /shared memory/.test(first)) return undefined;
     let working = before.filter(({ name }) => wanted.some((each) => each.name === name));
     // Then something else is wrong, and the start says what.
     if ((await failureWith(working)) !== undefined) return undefined;
@@ -42,6 +45,9 @@ export async function revertUnstartable(files: Files, settings: Settings): Promi
     return working;
   });
   if (!kept) return [];
+  // A running Postgres may have changed the file meanwhile.
+  if (systemSettingsText(await readSystemSettings(home, directory)) !== systemSettingsText(all))
+    return revertUnstartable(files, settings, isRunning);
   if (notes.length > 0) await writeSystemSettings(home, directory, [...all.filter((each) => !isTried(each)), ...kept]);
   await writeOwn(home, TRIED_FILE, systemSettingsText(kept));
   return notes;

@@ -27,6 +27,10 @@ export async function storedSystemSettings(socket: Socket): Promise<SystemSettin
   return text === undefined ? undefined : parseSystemSettings(text);
 }
 
+/** For restored files that start with other settings than the stored ones, which their first primary then replaces. */
+export const markSynced = (home: Home, stored: readonly SystemSetting[]): Promise<void> =>
+  writeOwn(home, SYNCED_FILE, systemSettingsText(stored));
+
 /** Takes the stored settings if they are new. Otherwise a primary stores its own. */
 export function syncSystemSettings(home: Home, version: number, socket: Socket, isPrimary: boolean): Promise<void> {
   return withSql(socket, async (sql) => {
