@@ -17,18 +17,20 @@ export const LOCATED_AT_ONCE = 32;
 const HEARTBEAT_MS = 5_000;
 
 export interface PlannedFile extends InputFile {
-  /** Of a file outside Pangu. */
-  version?: string;
+  /** Readers fail if the path has another version by then. */
+  version?: string | undefined;
+  /** Also reveals changes that keep the size and the version, such as writes to a `random` file. */
+  changedAtMs?: number | undefined;
   /** With which it was found. */
   pattern?: string;
   /** Says that the same pattern also matches hidden files. One file of each pattern has it. */
   leftOut?: string;
 }
 
-type Services = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles'>;
+export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles'>;
 
 /** Finds the input files of a task. `withHidden`: also those that are no input, because a copy must be complete. Failures: InputNotFound. */
-export async function findInput(services: Services, task: string, sources: FileSource[], withHidden = false): Promise<PlannedFile[]> {
+export async function findInput(services: InputServices, task: string, sources: FileSource[], withHidden = false): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
   for (const { filePattern, splitBytes } of sources) {
     const found = await find(services, filePattern).catch((error) => {
@@ -58,7 +60,7 @@ export async function findInput(services: Services, task: string, sources: FileS
   return files;
 }
 
-function find({ pangu, sharedFiles, ossFiles }: Services, pattern: string): Promise<PlannedFile[]> {
+function find({ pangu, sharedFiles, ossFiles }: InputServices, pattern: string): Promise<PlannedFile[]> {
   if (isObject(pattern)) return findInBucket(ossFiles, pattern);
   return isShared(pattern) ? findShared(sharedFiles, pattern) : findInPangu(pangu, pattern);
 }
@@ -69,8 +71,9 @@ async function findInPangu(pangu: PanguClient, pattern: string): Promise<Planned
     (await findFiles(pangu, pattern)).entries(),
     LOCATED_AT_ONCE,
     () => true,
-    async ([i, { path, size, chunkBytes }]) => {
-      files[i] = { path, size, splitBytes: chunkBytes, chunks: size > 0 ? await locate(pangu, path) : [] };
+    async ([i, { path, id, size, modifiedAtMs, chunkBytes }]) => {
+      const chunks = size > 0 ? await locate(pangu, path) : [];
+      files[i] = { path, size, splitBytes: chunkBytes, chunks, version: id, changedAtMs: modifiedAtMs };
       heartbeat(path);
     },
   );
@@ -98,6 +101,7 @@ async function findShared(shared: FileFinder, pattern: string): Promise<PlannedF
       splitBytes: CHUNK_BYTES_DEFAULT,
       chunks: [],
       version: versionOf(file),
+      changedAtMs: file.changedAtMs,
     }));
   } finally {
     clearInterval(beat);

@@ -3,9 +3,13 @@
  * run to `/.fuxi/failed`, and from there to the private directory of the retry. Each move is atomic, so only one run can have them.
  */
 import { hasCode } from '../../services/base/errors.ts';
-import { FAILED_JOBS_DIRECTORY, failedJobDirectory, jobDirectory } from '../../services/fuxi/contract.ts';
-import type { FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
+import { FAILED_JOBS_DIRECTORY, failedJobDirectory, jobDirectory, taskDirectory } from '../../services/fuxi/contract.ts';
+import type { Job } from '../../services/fuxi/core/document.ts';
+import { outdatedTasks } from '../../services/fuxi/core/outdated-tasks.ts';
+import type { Fingerprints, FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
+import type { InputServices } from './find-input.ts';
+import { findTaskInputs } from './task-inputs.ts';
 
 /** No task can have this name. */
 const DESCRIPTION = 'finished.json';
@@ -47,6 +51,28 @@ export async function takeOverFinished(
   }
   const taken = await describedIn(pangu, jobDirectory(runId));
   return taken && JSON.parse(JSON.stringify(taken).replaceAll(jobDirectory(taken.runId), jobDirectory(runId)));
+}
+
+/**
+ * Discards the tasks that the run `runId` has taken over if their input has changed, and those that read from them. Idempotent.
+ * Failures: InputNotFound; nothing is discarded then.
+ */
+export async function dropOutdated(services: InputServices, runId: string, job: Job, finished: FinishedTasks): Promise<FinishedTasks> {
+  const present = new Map<string, Fingerprints>();
+  for (const name of Object.keys(finished.done)) present.set(name, (await findTaskInputs(services, job.tasks[name]!)).fingerprints);
+  const outdated = outdatedTasks(job, finished, present);
+  if (outdated.size === 0) return finished;
+  const valid: FinishedTasks = {
+    ...finished,
+    runId,
+    done: Object.fromEntries(Object.entries(finished.done).filter(([name]) => !outdated.has(name))),
+    outdated: { ...finished.outdated, ...Object.fromEntries(outdated) },
+  };
+  // The description comes last, so that a call after a crash finds the same tasks outdated and removes what is left of them.
+  for (const name of outdated.keys())
+    await services.pangu.rm(taskDirectory(runId, name), { recursive: true, force: true, skipTrash: true });
+  await services.pangu.writeFile(`${jobDirectory(runId)}/${DESCRIPTION}`, JSON.stringify(valid));
+  return valid;
 }
 
 async function describedIn(pangu: PanguClient, directory: string): Promise<FinishedTasks | undefined> {

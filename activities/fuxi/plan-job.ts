@@ -18,16 +18,17 @@ import { type PanguClient, PanguError } from '../../services/pangu/contract.ts';
 import { checkSubmitter } from './check-submitter.ts';
 import { cutTask } from './cut-task.ts';
 import { explainPangu, refuse } from './failures.ts';
-import { findInput, versionsOf } from './find-input.ts';
-import { takeOverFinished } from './finished-tasks.ts';
+import { type PlannedFile, versionsOf } from './find-input.ts';
+import { dropOutdated, takeOverFinished } from './finished-tasks.ts';
 import { planCopy } from './plan-copy.ts';
 import { planQuery, readTable } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
 import type { FuxiServices } from './services.ts';
+import { findTaskInputs, type TaskInputs } from './task-inputs.ts';
 
 /**
  * Plans a job: finds its input files, cuts them into splits, creates its private directories and checks that its destinations do not exist. Idempotent.
- * A retry takes over the finished tasks of the failed run; its other tasks are planned anew.
+ * A retry takes over the finished tasks of the failed run whose input is unchanged; its other tasks are planned anew.
  * If the cluster requires signed jobs, the signature and permissions are checked first, so that nobody learns about files that they may not read.
  * Failures: SubmitterUnknown, PermissionDenied, InputNotFound, InputCorrupt, OutputExists, InvalidJob (too many instances, paths of another cluster),
  * StorageFailed.
@@ -38,7 +39,8 @@ export function createPlanJob(services: FuxiServices) {
     if (submitters) await checkSubmitter(submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
     try {
       const digest = createHash('sha256').update(JSON.stringify(job.tasks)).digest('base64url');
-      const finished = job.retryOf === undefined ? undefined : await takeOverFinished(pangu, { runId, from: job.retryOf, digest });
+      const taken = job.retryOf === undefined ? undefined : await takeOverFinished(pangu, { runId, from: job.retryOf, digest });
+      const finished = taken && (await dropOutdated(services, runId, job, taken));
       const ofDocument = await planStages(pangu, Object.values(job.tasks));
       for (const name of job.order) await assertDestinationIsFree(services, job, job.tasks[name]!);
       const tasks: Record<string, PlannedTask> = {};
@@ -50,12 +52,13 @@ export function createPlanJob(services: FuxiServices) {
           continue;
         }
         await makeDirectories(pangu, runId, task);
-        const sideInputs = await planSideInputs(services, runId, task);
+        const found = await findTaskInputs(services, task);
+        const sideInputs = await planSideInputs(services, runId, task, found.sideInputs);
         const stage = ofDocument.get(name);
         const planned = {
           ...(stage
             ? { ...stage, ...(await keepFacts(pangu, taskDirectory(runId, name), stage)) }
-            : await planTask(services, runId, job, task, tasks)),
+            : await planTask(services, runId, job, task, found.files, tasks)),
           ...fixedInstances(task, finished),
           ...(sideInputs ? { sideInputs } : {}),
         };
@@ -71,7 +74,9 @@ export function createPlanJob(services: FuxiServices) {
           for (const each of cut.stages) await makeDirectories(pangu, runId, each);
           Object.assign(tasks, Object.fromEntries(await planStages(pangu, cut.stages)));
         }
-        if (cut.notes.length > 0) tasks[name] = { ...tasks[name]!, notes: [...(planned.notes ?? []), ...cut.notes] };
+        const added = [...cut.notes, ...outdatedNotes(name, finished)];
+        const notes = added.length > 0 ? { notes: [...(planned.notes ?? []), ...added] } : {};
+        tasks[name] = { ...tasks[name]!, ...notes, fingerprints: found.fingerprints };
         heartbeat(name);
       }
       return {
@@ -91,6 +96,10 @@ async function makeDirectories(pangu: PanguClient, runId: string, { name, output
   for (const place of outputsOf<OneDestination>(output).keys()) await pangu.mkdir(outputDirectory(runId, name, place), { recursive: true });
 }
 
+function outdatedNotes(name: string, { outdated = {} }: Pick<FinishedTasks, 'outdated'> = {}): string[] {
+  return Object.hasOwn(outdated, name) ? [`its result from the failed run is not reused, because ${outdated[name]}`] : [];
+}
+
 /** A finished task has written its output for a certain number of readers. */
 function fixedInstances(task: Task, finished: FinishedTasks | undefined): { instances?: number } {
   const readsFinished = task.input.kind === 'shuffle' && task.input.from.some((name) => finished && Object.hasOwn(finished.done, name));
@@ -102,6 +111,7 @@ async function planTask(
   runId: string,
   job: Job,
   task: Task,
+  found: PlannedFile[],
   planned: Record<string, PlannedTask>,
 ): Promise<PlannedTask> {
   const none = { bytes: [], preferred: [], nodes: [], inputBytes: 0, inputFiles: 0 };
@@ -119,8 +129,6 @@ async function planTask(
 
   const { format } = task.input;
   const { text: decompress, cut } = formatFacts(format);
-  const isCopy = 'operator' in task.program && task.program.operator === 'copy';
-  const found = await findInput(services, task.name, task.input.sources, isCopy);
   const { instances, table, notes } = await planQuery(services, task, found);
   const uncut = new Set(table?.uncut);
   const files = found.map((file, i) =>
@@ -152,12 +160,17 @@ async function planTask(
   return { ...known, instances: splits.instances.length, splits: kept, inputBytes, inputFiles: files.length, ...notes };
 }
 
-async function planSideInputs(services: FuxiServices, runId: string, task: Task): Promise<SideInputs | undefined> {
+async function planSideInputs(
+  services: FuxiServices,
+  runId: string,
+  task: Task,
+  found: TaskInputs['sideInputs'],
+): Promise<SideInputs | undefined> {
   if (!task.sideInputs) return undefined;
   const directory = taskDirectory(runId, task.name);
   const planned: SideInputs = {};
-  for (const [name, { sources, format, table: options }] of Object.entries(task.sideInputs)) {
-    const files = (await findInput(services, task.name, sources)).map((file) => ({ ...file, whole: true }));
+  for (const [name, { format, table: options }] of Object.entries(task.sideInputs)) {
+    const files = found[name]!.map((file) => ({ ...file, whole: true }));
     const table = await readTable(services, task, files, format, options);
     const splits = {
       ...planSplits(files, 1).splits,

@@ -167,7 +167,7 @@ export type Splits = string | SplitsFile;
 /** Ranges are `[file index, offset, length]`. A record belongs to the range that contains its first byte. Only with the format `file`, a range can be empty. */
 export interface SplitsFile {
   files: string[];
-  /** The version of each file, if some are outside Pangu (`versionOf` in files-contract.ts). It is empty for those in Pangu. */
+  /** The version of each file (`versionOf` in files-contract.ts). A reader fails if it finds another one. An empty version is not checked. */
   versions?: string[];
   /** The name of each file below the destination, for the operator `copy`. */
   names?: string[];

@@ -1,6 +1,9 @@
 import type { FileStat } from '../pangu/contract.ts';
 
-export type FoundFile = Pick<FileStat, 'path' | 'type' | 'size' | 'modifiedAtMs'>;
+export interface FoundFile extends Pick<FileStat, 'path' | 'type' | 'size' | 'modifiedAtMs'> {
+  /** The `ctime` of a file outside Pangu. Unlike `modifiedAtMs`, `cp -p` and `rsync` can't preserve it. */
+  changedAtMs?: number;
+}
 
 /** Finds the files that a job names. Pangu's client does it for `pangu://`, and `SharedFiles` for `file://`. Both fail with Pangu's codes. */
 export interface FileFinder<Found extends FoundFile = FoundFile> {
@@ -15,7 +18,5 @@ export interface SharedStore extends FileFinder {
   endCopies(directory: string, runId: string): Promise<void>;
 }
 
-/**
- * Tells contents of a file apart: another version means that it was changed. Pangu's files need none, because what a job has begun to read stays as it is.
- */
+/** Tells contents of a file outside Pangu apart: another version means that it was changed. The version of a file in Pangu is its id. */
 export const versionOf = ({ size, modifiedAtMs }: FoundFile): string => `${size} ${modifiedAtMs}`;

@@ -9,6 +9,9 @@ export interface InstanceFacts {
   nodes: string[];
 }
 
+/** For each file pattern or program file of a task: a hash of the names and versions of its files. */
+export type Fingerprints = Record<string, string>;
+
 /** The plan of one task. */
 export interface PlannedTask extends InstanceFacts {
   instances: number;
@@ -19,6 +22,8 @@ export interface PlannedTask extends InstanceFacts {
   sideInputs?: SideInputs;
   inputBytes: number;
   inputFiles: number;
+  /** Of its inputs when it was planned. Absent in plans of older versions. */
+  fingerprints?: Fingerprints;
   /** Notes for people, see `JobProgress`. */
   notes?: string[];
 }
@@ -46,6 +51,8 @@ export interface FinishedTasks {
   done: Record<string, { winners: Winners; progress: TaskProgress }>;
   /** How often outputs were made again. Each time has attempt numbers of its own. */
   repairs: number;
+  /** Tasks that a retry has removed from `done` because their input changed, each with the reason. */
+  outdated?: Record<string, string>;
 }
 
 /** The winning attempts of a task, and the directory where their output is published. */

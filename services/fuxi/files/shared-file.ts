@@ -51,7 +51,8 @@ export class SharedFile {
 
 /** The time is rounded, because one that was set can be read as a fraction less. */
 export function foundFile(path: string, found: Stats): FoundFile {
-  return { path, type: found.isFile() ? 'file' : 'directory', size: found.size, modifiedAtMs: Math.round(found.mtimeMs) };
+  const type = found.isFile() ? 'file' : 'directory';
+  return { path, type, size: found.size, modifiedAtMs: Math.round(found.mtimeMs), changedAtMs: found.ctimeMs };
 }
 
 /** Gives errors of the system the codes that Pangu has for them. */

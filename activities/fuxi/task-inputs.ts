@@ -1,0 +1,52 @@
+/** Finds everything that a task reads from storage, and fingerprints it, so that a retry can tell whether the result of the task is still valid. */
+import { createHash } from 'node:crypto';
+import { hasCode } from '../../services/base/errors.ts';
+import type { Task } from '../../services/fuxi/core/document.ts';
+import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
+import type { PanguClient } from '../../services/pangu/contract.ts';
+import { findInput, type InputServices, type PlannedFile } from './find-input.ts';
+
+export interface TaskInputs {
+  files: PlannedFile[];
+  sideInputs: Record<string, PlannedFile[]>;
+  fingerprints: Fingerprints;
+}
+
+/** 96 bits make a collision negligible and keep the plan small. */
+const FINGERPRINT_LENGTH = 16;
+
+/** Failures: InputNotFound. */
+export async function findTaskInputs(services: InputServices, task: Task): Promise<TaskInputs> {
+  const { name, input, program } = task;
+  const isCopy = 'operator' in program && program.operator === 'copy';
+  const files = input.kind === 'files' ? await findInput(services, name, input.sources, isCopy) : [];
+  const sideInputs: TaskInputs['sideInputs'] = {};
+  for (const [side, { sources }] of Object.entries(task.sideInputs ?? {})) sideInputs[side] = await findInput(services, name, sources);
+
+  const hashes = new Map<string, ReturnType<typeof createHash>>();
+  const add = (source: string, facts: unknown[]): void => {
+    hashes.set(source, (hashes.get(source) ?? createHash('sha256')).update(JSON.stringify(facts)));
+  };
+  for (const { pattern, path, size, version, changedAtMs } of [files, ...Object.values(sideInputs)].flat())
+    add(pattern ?? path, [path, size, version, changedAtMs]);
+  for (const path of programFiles(task)) add(path, await programFacts(services.pangu, path));
+  const fingerprints = [...hashes].map(([source, hash]) => [source, hash.digest('base64url').slice(0, FINGERPRINT_LENGTH)]);
+  return { files, sideInputs, fingerprints: Object.fromEntries(fingerprints) };
+}
+
+/** The archive `programs` is left out: its name is the hash of its content. */
+function programFiles({ program, package: archive, image }: Task): string[] {
+  const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
+  return [archive, image, module].filter((path) => path !== undefined);
+}
+
+/** A missing program is reported by the attempt that needs it. */
+async function programFacts(pangu: PanguClient, path: string): Promise<unknown[]> {
+  try {
+    const { id, size, modifiedAtMs } = await pangu.stat(path);
+    return [id, size, modifiedAtMs];
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG')) return [];
+    throw error;
+  }
+}

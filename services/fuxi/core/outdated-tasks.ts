@@ -1,0 +1,27 @@
+/** Decides which finished tasks of a failed run a retry must not reuse, because a run from the start could give them another result. */
+import type { Job, Task } from './document.ts';
+import type { Fingerprints, FinishedTasks } from './planned-job.ts';
+
+/**
+ * @param present the fingerprints of each finished task, as its inputs are now
+ * @returns the reason for each outdated task, by name
+ */
+export function outdatedTasks(job: Job, { planned, done }: FinishedTasks, present: ReadonlyMap<string, Fingerprints>): Map<string, string> {
+  const outdated = new Map<string, string>();
+  for (const name of job.order) {
+    if (!Object.hasOwn(done, name)) continue;
+    const task = job.tasks[name]!;
+    const source = task.input.kind === 'shuffle' ? task.input.from.find((each) => outdated.has(each)) : undefined;
+    const reason = source === undefined ? whyChanged(task, planned[name]!.fingerprints, present.get(name)!) : `it reads from ${source}`;
+    if (reason !== undefined) outdated.set(name, reason);
+  }
+  return outdated;
+}
+
+function whyChanged({ program }: Task, before: Fingerprints | undefined, present: Fingerprints): string | undefined {
+  // The files of a query's stage are in the plan of the query, and are checked when they are opened.
+  const isStage = 'operator' in program && program.operator === 'query';
+  const changed = Object.keys(present).filter((source) => before?.[source] !== present[source]);
+  if (isStage || (!before && changed.length > 0)) return 'it is not known whether its input has changed';
+  return changed.length > 0 ? `${changed.join(', ')} ${changed.length === 1 ? 'has' : 'have'} changed` : undefined;
+}
