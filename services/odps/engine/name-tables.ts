@@ -9,6 +9,7 @@ import { closing, renameTables, replace, type TableReference } from '../core/ren
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
 import { catalogueName, isSystemSchema, partsOf } from '../core/table-name.ts';
 import { refuseIn, TokenReader } from '../core/token-reader.ts';
+import { cteReferences } from './cte-references.ts';
 import { placeOf } from './errors.ts';
 import { cutState, type NamedState } from './named-states.ts';
 import { TARGET } from './target.ts';
@@ -22,7 +23,7 @@ export interface NamedFiles extends FileReading {
 
 export interface NamedTables {
   files: NamedFiles[];
-  /** What may be tables of the catalogue, or names within the statement. In lower case, and with their schema if one is written. */
+  /** What may be tables or views of the catalogue. In lower case, and with their schema if one is written. */
   names: string[];
   /** Those of `names` that may be tables of OTS. */
   otsNames: OtsName[];
@@ -42,7 +43,7 @@ const FILES = /^(pangu|oss|file):\/\//;
 export const isReader = (part: Node): boolean =>
   part.type === 'TABLE_FUNCTION' && Object.hasOwn(READERS, String((part.function as Node).function_name).toLowerCase());
 
-/** @param parts of DuckDB's description of the statement */
+/** @param parts of DuckDB's description of the statement, its root first */
 export function nameTables(sql: string, parts: readonly Node[], { target, scope = '' }: NamingOptions): NamedTables {
   const found: NamedTables = { files: [], names: [], otsNames: [], states: [], edits: [] };
   const bytes = Buffer.from(sql);
@@ -53,6 +54,7 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
   const references: (() => TableReference)[] = [];
   const aliased = parts.filter((part) => part.class === undefined && part.alias && part.table_name !== TARGET);
   const aliases = new Set(aliased.map(({ alias }) => String(alias).toLowerCase()));
+  const ofCtes = new Set(cteReferences(parts[0]));
   // The parser copies some subqueries.
   for (const part of new Map(tables.map((part) => [`${part.query_location} ${part.table_name}`, part])).values()) {
     const before = Number(part.query_location ?? 0);
@@ -96,7 +98,7 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
       const { wanted, edit } = cutState(sql, tokens(), first(), unit);
       found.states.push({ table, as: view, unit, wanted });
       found.edits.push(edit);
-    } else {
+    } else if (!ofCtes.has(part)) {
       found.names.push(name);
       if (isOtsName(name)) found.otsNames.push(otsName(written.slice(-2).join('.')));
     }
