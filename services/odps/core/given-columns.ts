@@ -1,5 +1,6 @@
 import { SqlError } from '../contract.ts';
-import type { ChangeOf, PartitionChoice } from './change.ts';
+import type { ChangeOf } from './change.ts';
+import { UNDEFINED_COLUMN } from './sql-states.ts';
 import { findColumn, type TableColumn } from './table-columns.ts';
 
 interface Shape {
@@ -17,8 +18,10 @@ export function givenColumns(
   const named = (name: string): TableColumn => namedColumn(table, name);
   const other = partition.find(({ column }) => !table.partitionedBy.includes(named(column).id));
   if (other) refuse(`the table ${table.name} is not partitioned by ${other.column}`);
+  const inClause = partition.map(({ column }) => named(column));
+  refuseTwice(inClause);
   const fixed = partition.filter(({ value }) => value).map(({ column }) => named(column));
-  const given = (isByName ? query : columns)?.map(named) ?? expectedColumns(table, partition, fixed);
+  const given = (isByName ? query : columns)?.map(named) ?? expectedColumns(table, inClause, fixed);
   refuseTwice([...fixed, ...given]);
   if (given.length !== query.length)
     refuse(
@@ -29,7 +32,7 @@ export function givenColumns(
 
 /** Errors: InvalidSql if there is none. */
 export const namedColumn = ({ name: table, columns }: Pick<Shape, 'name' | 'columns'>, name: string): TableColumn =>
-  findColumn(columns, name) ?? refuse(`the table ${table} has no column ${name}`);
+  findColumn(columns, name) ?? refuse(`the table ${table} has no column ${name}`, UNDEFINED_COLUMN);
 
 /** @param columns that get values. Errors: InvalidSql if one is there twice. */
 export function refuseTwice(columns: readonly TableColumn[]): void {
@@ -37,19 +40,23 @@ export function refuseTwice(columns: readonly TableColumn[]): void {
   if (twice) refuse(`the column ${twice.name} gets two values`);
 }
 
-/** Where a statement names partitions, their columns come last, as in Hive. */
+/** Where a statement names partitions, their columns come last, as in Hive. Those that it names follow each other in the written order. */
 function expectedColumns(
   { columns, partitionedBy }: Shape,
-  partition: readonly PartitionChoice[],
+  inClause: readonly TableColumn[],
   fixed: readonly TableColumn[],
 ): TableColumn[] {
   const open = columns.filter((column) => !fixed.includes(column));
-  if (partition.length === 0) return open;
+  if (inClause.length === 0) return open;
   const isPartition = ({ id }: TableColumn): boolean => partitionedBy.includes(id);
   const inOrder = partitionedBy.flatMap((id) => open.filter((column) => column.id === id));
-  return [...open.filter((column) => !isPartition(column)), ...inOrder];
+  const written = inClause.filter((column) => open.includes(column));
+  return [
+    ...open.filter((column) => !isPartition(column)),
+    ...inOrder.map((column) => (inClause.includes(column) ? written.shift()! : column)),
+  ];
 }
 
-const refuse = (message: string): never => {
-  throw new SqlError('InvalidSql', message);
+const refuse = (message: string, sqlState?: string): never => {
+  throw new SqlError('InvalidSql', message, { details: sqlState === undefined ? {} : { sqlState } });
 };

@@ -42,8 +42,15 @@ function rowsIn(tokens: readonly Token[]): Part[][] | undefined {
   if (!reader.accept('values')) return undefined;
   try {
     const rows: Part[][] = [];
-    do rows.push(reader.list(() => reader.part('a value', ',')));
-    while (reader.accept(','));
+    // DuckDB allows a comma at the end of each list.
+    do {
+      const row: Part[] = [];
+      reader.expect('(');
+      do row.push(reader.part('a value', ','));
+      while (reader.accept(',') && !reader.sees(')'));
+      reader.expect(')');
+      rows.push(row);
+    } while (reader.accept(',') && reader.next);
     return reader.next ? undefined : rows;
   } catch {
     return undefined; // DuckDB tells what is wrong

@@ -1,26 +1,56 @@
 /**
- * The query for `insert into t values (…), (…)`. DuckDB would give all values of a column one type first, and so 9007199254740993 would change beside 1.5. Here each
- * value becomes text, which is then checked and converted for its column.
+ * The values of `insert … values` and `update … set`. DuckDB would give all values of a column one type first, so 9007199254740993 would change beside 1.5, and a time
+ * beside a date. Here each value is converted by itself: a scalar becomes text, which is then checked and cast to its column.
  */
 import type { Part } from './change.ts';
 import { ComposedSql } from './composed-sql.ts';
 import type { TableColumn } from './table-columns.ts';
 
-/** Types whose values can be read from the text of any value that fits. */
-const FROM_TEXT = /^(U?(TINY|SMALL|BIG)INT|U?INTEGER|DECIMAL\(.*\)|FLOAT|DOUBLE|VARCHAR)$/;
-const IS_TEXT = /^('[^']*'|null)$/i;
+const NUMBER_TYPE = /^(U?(TINY|SMALL|BIG)INT|U?INTEGER|DECIMAL\([\d,]*\)|FLOAT|DOUBLE)$/;
+/** Other types whose values can be read from the text of any value that fits. */
+const TEXT_TYPE = /^(VARCHAR|BOOLEAN|UUID|INTERVAL|DATE|TIME(STAMP)?(_\w+| WITH TIME ZONE)?)$/;
+const TEXT_OR_NULL = /^('[^']*'|null)$/i;
+const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?$/i;
 const PARAMETER = /^\$(\d+)$/;
+
+const isReadFromText = (type: string): boolean => NUMBER_TYPE.test(type) || TEXT_TYPE.test(type);
 
 export function valuesQuery(sql: string, rows: readonly (readonly Part[])[], columns: readonly TableColumn[]): ComposedSql {
   const query = new ComposedSql(sql).add('values ');
   for (const [i, row] of rows.entries()) {
-    for (const [place, value] of row.entries()) {
-      const needsCast = FROM_TEXT.test(columns[place]?.type ?? '') && !IS_TEXT.test(sql.slice(value.start, value.end));
-      query.add(place > 0 ? ', ' : i > 0 ? ', (' : '(', ...(needsCast ? ['(', value, ')::varchar'] : [value]));
-    }
+    for (const [place, value] of row.entries())
+      query.add(place > 0 ? ', ' : i > 0 ? ', (' : '(', ...insertedValue(sql, value, columns[place], rows.length));
     query.add(')');
   }
   return query;
+}
+
+function insertedValue(sql: string, value: Part, column: TableColumn | undefined, rowCount: number): (string | Part)[] {
+  const written = sql.slice(value.start, value.end);
+  if (!column || TEXT_OR_NULL.test(written)) return [value];
+  if (isReadFromText(column.type)) return isNumberFor(column, written) ? [`'${written}'`] : ['(', value, ')::varchar'];
+  // Only text can be cast to bytes, so their common type changes none of them.
+  if (rowCount === 1 || column.type === 'BLOB') return [value];
+  if (column.type.endsWith('[]') && isReadFromText(column.type.slice(0, -2))) return ['(', value, ')::varchar[]'];
+  return PARAMETER.test(written) || column.type === 'JSON' ? ['cast(', value, ` as ${column.type})`] : checkedCast(value, column);
+}
+
+/** The value of a column in `update … set`. */
+export function assignedValue(sql: string, value: Part, column: TableColumn): (string | Part)[] {
+  const written = sql.slice(value.start, value.end);
+  if (isNumberFor(column, written)) return [`'${written}'`];
+  if (PARAMETER.test(written) && isReadFromText(column.type)) return ['(', value, ')::varchar'];
+  return /^(\$\w+|\?)$/.test(written) ? ['cast(', value, ` as ${column.type})`] : ['(', value, '\n)'];
+}
+
+/** Such a literal is passed on as text, because DuckDB reads one with an exponent or more than 38 digits as a double. */
+const isNumberFor = ({ type }: TableColumn, written: string): boolean => NUMBER_TYPE.test(type) && NUMBER.test(written);
+
+/** Casts a nested value to its column, and fails if that changes it. The lambda makes sure that the value is computed once. */
+function checkedCast(value: Part, { name, type }: TableColumn): (string | Part)[] {
+  const changes = `typeof(v) <> 'VARCHAR' and cast_to_type(try_cast(v as ${type}), v) is distinct from v`;
+  const reason = ` does not fit into the column ${name}, which is ${type}`.replaceAll("'", "''");
+  return ['list_transform([', value, `], lambda v: if(${changes}, error(v::varchar || '${reason}'), cast(v as ${type})))[1]`];
 }
 
 /** The columns that get parameters which stand alone, by the indexes of these. */

@@ -1,6 +1,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quotedName } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
+import { DATA_EXCEPTION, NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 
 /** A column of a table, and what it gets from the result of a query. */
@@ -17,8 +18,8 @@ export async function checkValues(connection: DuckDBConnection, rows: string, gi
     const value = quotedName(name);
     const changed = isKept(type, to.type)
       ? []
-      : [{ to, sql: `first(cast(${value} as varchar)) filter (where ${changes(value, type, to.type)})` }];
-    return to.isRequired ? [...changed, { to, sql: `first('null') filter (where ${value} is null)` }] : changed;
+      : [{ to, isNull: false, sql: `first(cast(${value} as varchar)) filter (where ${changes(value, type, to.type)})` }];
+    return to.isRequired ? [...changed, { to, isNull: true, sql: `first('null') filter (where ${value} is null)` }] : changed;
   });
   await checkIntervals(
     connection,
@@ -27,9 +28,11 @@ export async function checkValues(connection: DuckDBConnection, rows: string, gi
   );
   if (checks.length === 0) return;
   const [row] = (await connection.runAndReadAll(`select ${checks.map(({ sql }) => sql).join(', ')} from ${rows}`)).getRows();
-  for (const [i, { to }] of checks.entries())
-    if (row![i] !== null)
-      throw new SqlError('InvalidSql', `${String(row![i])} does not fit into the column ${to.name}, which is ${typeOf(to)}`);
+  for (const [i, { to, isNull }] of checks.entries()) {
+    if (row![i] === null) continue;
+    const details = isNull ? { sqlState: NOT_NULL_VIOLATION } : { sqlState: DATA_EXCEPTION, ...(to.type === 'BLOB' && { hint: BYTES }) };
+    throw new SqlError('InvalidSql', `${String(row![i])} does not fit into the column ${to.name}, which is ${typeOf(to)}`, { details });
+  }
 }
 
 /** Throws InvalidSql for an interval that Parquet would change. It stores whole milliseconds in 32 bits, and nothing below zero. */
@@ -43,10 +46,13 @@ export async function checkIntervals(
     const isNegative = ['year', 'month', 'day', 'hour', 'minute', 'microsecond'].map((part) => `${part}(${value}) < 0`).join(' or ');
     const changes = `microsecond(${value}) % 1000 <> 0 or hour(${value}) >= ${INTERVAL_HOURS_MAX} or ${isNegative}`;
     for (const [found] of (await connection.runAndReadAll(`select ${value}::varchar from ${rows} where ${changes} limit 1`)).getRows())
-      throw new SqlError('InvalidSql', `the interval ${found} can't be stored in Parquet`, { details: { hint: INTERVALS } });
+      throw new SqlError('InvalidSql', `the interval ${found} can't be stored in Parquet`, {
+        details: { sqlState: DATA_EXCEPTION, hint: INTERVALS },
+      });
   }
 }
 
+const BYTES = "For hexadecimal digits, use unhex('6869'). For the bytes of a text, use encode('hi').";
 const INTERVAL_HOURS_MAX = Math.floor(2 ** 32 / 3_600_000);
 const INTERVALS = `It holds only whole milliseconds, no negative parts, and less than ${INTERVAL_HOURS_MAX} hours beside the days. Store seconds instead: epoch(…).`;
 
@@ -54,14 +60,38 @@ const typeOf = ({ type, isRequired }: TableColumn): string => (isRequired ? `${t
 
 const isKept = (from: string, to: string): boolean => from === to || to === 'VARCHAR';
 
-/** Texts are read as people write them: 7.5 fits a column with two decimals. Only 007 is no number. */
+/** A condition that is true where a value of the type `from` would not be the same in the type `to`. */
 function changes(value: string, from: string, to: string): string {
-  const cast = `try_cast(${value} as ${to})`;
-  if (from !== 'VARCHAR') return `cast(${cast} as ${from}) is distinct from ${value}`;
-  if (to === 'FLOAT' || to === 'DOUBLE')
-    return `${value} is not null and (${cast} is null or (regexp_full_match(${value}, '-?[0-9]+') and try_cast(${cast} as hugeint) <> try_cast(${value} as hugeint)))`;
-  const wider = /^(U?\w*INT|U?INTEGER|DECIMAL\(.*\))$/.test(to) ? 'DOUBLE' : to === 'DATE' ? 'TIMESTAMP' : undefined;
-  const isLess = wider === undefined ? 'false' : `cast(${cast} as ${wider}) <> try_cast(${value} as ${wider})`;
-  const hasZeros = wider === 'DOUBLE' ? `regexp_matches(${value}, '^\\s*[-+]?0[0-9]')` : 'false';
-  return `${value} is not null and (${cast} is null or ${isLess} or ${hasZeros})`;
+  if (from === 'VARCHAR') return `${value} is not null and (try_cast(${value} as ${to}) is null or ${textChanges(value, to)})`;
+  if (from === 'VARCHAR[]' && to.endsWith('[]')) return itemChanges(value, to);
+  return `cast(try_cast(${value} as ${to}) as ${from}) is distinct from ${value}`;
+}
+
+const itemChanges = (texts: string, to: string): string =>
+  `list_bool_or(list_transform(${texts}, lambda item: ${changes('item', 'VARCHAR', to.slice(0, -2))}))`;
+
+/** For a text that can be cast. Texts are read as people write them: 7.5 fits a column with two decimals. Only 007 is no number. */
+function textChanges(text: string, to: string): string {
+  const cast = `try_cast(${text} as ${to})`;
+  const matches = (pattern: string): string => `regexp_matches(${text}, '${pattern}', 'i')`;
+  if (to.endsWith('[]')) return itemChanges(`try_cast(${text} as varchar[])`, to);
+  if (to === 'FLOAT' || to === 'DOUBLE') {
+    const isRounded = `${matches('^-?[0-9]+$')} and try_cast(${cast} as hugeint) <> try_cast(${text} as hugeint)`;
+    return `(${isRounded}) or (isinf(${cast}) and not ${matches('inf')}) or (${cast} = 0 and ${matches('^[^e]*[1-9]')})`;
+  }
+  const [isExact, scale = '0'] = /^(?:U?\w*INT|U?INTEGER|DECIMAL\(\d+,(\d+)\))$/.exec(to) ?? [];
+  if (isExact) return `${decimalsOf(text)} > ${scale} or ${matches('^\\s*[-+]?0[0-9]')}`;
+  // DuckDB ignores whatever follows a date, also the `BC` of Postgres.
+  if (to === 'DATE') return `try_cast(${cast} as timestamp) is distinct from try_cast(${text} as timestamp)`;
+  if (/^TIME(STAMP)?(_MS| WITH TIME ZONE)?$/.test(to)) return matches(`:[0-9]+\\.[0-9]{${to.endsWith('_MS') ? 3 : 6}}0*[1-9]`);
+  // DuckDB would read only the first pair of digits as a byte, and the others as letters.
+  return to === 'BLOB' ? matches('^\\\\x([0-9a-f]{2}){2,}$') : 'false';
+}
+
+/** How many decimals the text of a number needs: 2 for `1.250` and for `125e-2`. A comparison of doubles would miss those behind the 17th digit. */
+function decimalsOf(text: string): string {
+  const part = (group: number): string =>
+    `regexp_extract(replace(${text}, '_', ''), '^\\s*[-+]?([0-9]*)\\.?([0-9]*)(?:[eE]([-+]?[0-9]+))?', ${group})`;
+  const digits = `nullif(rtrim(${part(1)} || ${part(2)}, '0'), '')`;
+  return `coalesce(length(${digits}) - length(${part(1)}) - coalesce(try_cast(${part(3)} as integer), 0), 0)`;
 }

@@ -1,5 +1,6 @@
 import { quoted, quotedName } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
+import { NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { checkValues } from './check-values.ts';
@@ -29,7 +30,8 @@ export async function saveResult(
     const place = given.indexOf(column);
     const value = fixed.get(column.id) ?? null;
     if (place >= 0) return quotedName(found[place]!.name);
-    if (value === null && column.isRequired) throw new SqlError('InvalidSql', `the column ${column.name} needs a value`);
+    if (value === null && column.isRequired)
+      throw new SqlError('InvalidSql', `the column ${column.name} needs a value`, { details: { sqlState: NOT_NULL_VIOLATION } });
     return value === null ? 'null' : `cast(${quoted(value)} as ${column.type})`;
   });
   return writeFiles(connection, `select ${selected.join(', ')} from ${RESULT}`, table, directory);

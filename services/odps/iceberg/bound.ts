@@ -4,7 +4,7 @@ import { DAY_MICROS, microsOf } from '../../base/sql-time.ts';
 /**
  * @param type of Iceberg
  * @param value as DuckDB writes it
- * @returns undefined if the catalogue's words can't say it, such as for dates after the year 9999. Then clients read the file
+ * @returns undefined if the catalogue's words can't say it, such as for infinity and dates after the year 9999. Then clients read the file
  */
 export function boundOf(type: string, value: string, end: 'lower' | 'upper'): Buffer | undefined {
   switch (type) {
@@ -15,9 +15,14 @@ export function boundOf(type: string, value: string, end: 'lower' | 'upper'): Bu
     case 'long':
       return numberBytes(8, (bytes) => bytes.writeBigInt64LE(BigInt(value)));
     case 'float':
-      return numberBytes(4, (bytes) => bytes.writeFloatLE(signedZero(Number(value), end)));
-    case 'double':
-      return numberBytes(8, (bytes) => bytes.writeDoubleLE(signedZero(Number(value), end)));
+    case 'double': {
+      // DuckDB's `inf` is read as NaN here, which the specification forbids as a bound.
+      if (!Number.isFinite(Number(value))) return undefined;
+      const number = signedZero(Number(value), end);
+      return type === 'float'
+        ? numberBytes(4, (bytes) => bytes.writeFloatLE(number))
+        : numberBytes(8, (bytes) => bytes.writeDoubleLE(number));
+    }
     case 'string':
       return Buffer.from(value);
     case 'date': {

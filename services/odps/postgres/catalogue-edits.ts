@@ -1,6 +1,7 @@
 import { quoted } from '../../fuxi/client.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
+import { is as isWord } from '../core/token-reader.ts';
 import { formatList, parseArray } from './array-text.ts';
 
 /** Types that the engine has under another name. */
@@ -13,7 +14,7 @@ const TYPES: Readonly<Record<string, string>> = {
   inet: 'varchar',
 };
 /** Postgres's types for references to the catalogue, which turn a name into its oid and back. */
-const REFERENCES = /^reg(class|type|namespace|proc|procedure|role|operator|config|dictionary)$/;
+export const REFERENCES = /^reg(class|type|namespace|proc|procedure|role|operator|config|dictionary)$/;
 const LOOKUPS: readonly string[] = ['regclass', 'regtype', 'regnamespace'];
 /** Functions are known by their names only. */
 const plainType = (reference: string): string => (reference.startsWith('regproc') ? 'varchar' : 'bigint');
@@ -42,15 +43,13 @@ const CLAUSES: readonly string[] = [
   'with',
 ];
 
-const CATALOGUE_NAME = /^(pg_\w+|information_schema|reg[a-z]+)$/;
+const USER_WORDS: readonly string[] = ['current_user', 'session_user', 'current_role'];
 
-/** Whether a statement is about the catalogue. Others go to the engine as they are. */
-export const namesCatalogue = (tokens: readonly Token[]): boolean =>
-  tokens.some(({ kind, value }) => kind !== 'string' && CATALOGUE_NAME.test(value));
-
-/** The engine would name its own user. */
+/** The engine would name its own user. Behind a point or `as`, these words are names of columns. */
 export function withUser(tokens: readonly Token[], user: string): Edit[] {
-  const named = tokens.filter(({ kind, value }) => kind === 'word' && ['current_user', 'session_user', 'current_role'].includes(value));
+  const named = tokens.filter(
+    (token, at) => USER_WORDS.some((word) => isWord(token, word)) && !isWord(tokens[at - 1], '.') && !isWord(tokens[at - 1], 'as'),
+  );
   return named.map(({ start, end }) => ({ start, end, text: quoted(user) }));
 }
 

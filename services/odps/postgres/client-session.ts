@@ -5,6 +5,7 @@ import type { MeasureQuery } from '../measure-queries.ts';
 import type { ResultColumn, SqlAnswer, SqlSession } from '../session-contract.ts';
 import { type Answer, done, ownStatement, rowsOf, type Statement, textColumns } from './answer.ts';
 import { withUser } from './catalogue-edits.ts';
+import { readsCatalogueTable } from './catalogue-query.ts';
 import type { CopyOptions } from './copy-options.ts';
 import { Cursors } from './cursors.ts';
 import { type EngineStatement, prepareInEngine, type StatementText } from './engine-statement.ts';
@@ -127,7 +128,7 @@ export class ClientSession {
 
   #toStatement(prepared: EngineStatement, tokens: readonly Token[]): Statement {
     // asyncpg looks up each type of array that it meets, and must know that of the answer: other numbers than oids would send it round in circles.
-    const isAboutTypes = tokens.some(({ value }) => value === 'pg_type');
+    const isAboutTypes = readsCatalogueTable(tokens, 'pg_type');
     const toOutput = (column: ResultColumn): OutputColumn =>
       isAboutTypes && /oids$/.test(column.name) ? outputColumn(column, OIDS) : outputColumn(column);
     return {

@@ -6,14 +6,13 @@ import { sqlTokens, type Token } from '../core/sql-tokens.ts';
 import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
 import { typesByName } from '../engine/types-by-name.ts';
 import type { PreparedSql, SqlSession } from '../session-contract.ts';
-import { catalogueEdits, namesCatalogue } from './catalogue-edits.ts';
+import { catalogueEdits } from './catalogue-edits.ts';
+import { isCatalogueQuery, usesCatalogue } from './catalogue-query.ts';
 import { type CatalogueFacts, catalogueDefinitions, OWN_TABLES } from './catalogue-views.ts';
 import { prepareInDuckDb } from './duckdb-statement.ts';
 import { modifierOf, postgresTypeOf } from './postgres-types.ts';
 import { readSchemas, readTables } from './read-tables.ts';
 
-/** Names that mean the catalogue without brackets behind them. Others, such as `version`, can also be columns of the user. */
-const ROLE = /^(current|session)_(user|role|catalog|schema)$/;
 /** The first numbers belong to Postgres itself. */
 const OID_MIN = 16_384;
 /** Clients ask many questions at once, and others may make tables at any time. */
@@ -34,19 +33,18 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     this.#definitions = catalogueDefinitions(facts);
   }
 
-  /** Whether a query asks about the catalogue. If it also names a table of the user, there is no such table here, and the engine must answer it. */
+  /** Whether a query asks about the catalogue. A user's table can have a name that begins with `pg_`. Then there is no such table here, and the engine must answer. */
   knows(tokens: readonly Token[]): boolean {
-    if (!['select', 'with', 'values', '('].includes(tokens[0]!.value)) return false;
-    return namesCatalogue(tokens) || tokens.some(({ kind, value }, i) => kind === 'word' && (ROLE.test(value) || this.#isCall(tokens, i)));
+    return isCatalogueQuery(tokens, (name) => this.#definitions.has(name));
   }
 
   /** The edits that a statement needs, after everything that it names is there. */
   async edit(tokens: readonly Token[]): Promise<Edit[]> {
     const { connection } = await this.#open();
-    const edits = namesCatalogue(tokens) ? catalogueEdits(tokens, (name) => this.#definitions.has(name)) : [];
+    const edits = usesCatalogue(tokens) ? catalogueEdits(tokens, (name) => this.#definitions.has(name)) : [];
     const named = tokens.filter(({ kind }) => kind !== 'string').map(({ value }) => value);
     for (const name of [...named, ...edits.flatMap(({ text }) => text.match(/\w+/g) ?? [])]) await this.#make(connection, name);
-    if (namesCatalogue(tokens) && performance.now() >= this.#freshUntilMs) await this.#readTables(connection);
+    if (usesCatalogue(tokens) && performance.now() >= this.#freshUntilMs) await this.#readTables(connection);
     return edits;
   }
 
@@ -63,10 +61,6 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     const opened = await this.#opening?.catch(() => undefined);
     opened?.connection.closeSync();
     opened?.instance.closeSync();
-  }
-
-  #isCall(tokens: readonly Token[], at: number): boolean {
-    return tokens[at + 1]?.value === '(' && this.#definitions.has(tokens[at]!.value);
   }
 
   #open(): Promise<{ instance: DuckDBInstance; connection: DuckDBConnection }> {

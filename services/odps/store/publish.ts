@@ -1,6 +1,7 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
+import type { PartitionPattern } from '../core/replaced-partitions.ts';
 import type { TableFile } from './stored-table.ts';
 
 /** What the next state of a table has more and less than the present one. */
@@ -10,7 +11,7 @@ export interface Publication {
   /** Paths. If one of them has left the table already, another change was quicker, and this one is refused. */
   remove: readonly string[];
   /** Of `overwrite`: the version that it replaces. No other one may have written to the same partitions since. */
-  replaced?: { version: number; partitions: TableFile['partition'][] | 'all' };
+  replaced?: { version: number; partitions: PartitionPattern[] | 'all' };
 }
 
 /**
@@ -43,7 +44,10 @@ async function isReplacedSince(
   { version, partitions }: NonNullable<Publication['replaced']>,
 ): Promise<boolean> {
   const isConcerned =
-    partitions === 'all' ? sql`true` : sql`partition in (select jsonb_array_elements(${JSON.stringify(partitions)}::jsonb))`;
+    partitions === 'all'
+      ? sql`true`
+      : sql`exists (select from jsonb_array_elements(${JSON.stringify(partitions)}::jsonb) pattern
+          where not exists (select from jsonb_each(pattern) named where named.value <> f.partition -> named.key::int))`;
   const found = await rows(
     tx,
     sql`select from odps.table_files f join odps.table_states s on s.table_id = ${id} and s.version = f.added

@@ -7,9 +7,11 @@ import { ComposedSql } from '../../core/composed-sql.ts';
 import { namedColumn, refuseTwice } from '../../core/given-columns.ts';
 import type { TableColumn } from '../../core/table-columns.ts';
 import { partsOf } from '../../core/table-name.ts';
+import { assignedValue, columnsOfParameters } from '../../core/values-query.ts';
 import type { StoredTable } from '../../store/stored-table.ts';
 import { checkValues, type GivenColumn } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
+import { withColumnTypes } from '../parameter-types.ts';
 import { notesOf, RESULT } from '../run-query.ts';
 import { resultColumns } from '../save-result.ts';
 import { FILE, ROW, TARGET } from '../target.ts';
@@ -22,15 +24,15 @@ type RowChange = ChangeOf<'update' | 'delete'>;
 const TRIES_MAX = 5;
 
 export async function prepareRowChange(context: ChangeContext, change: RowChange): Promise<PreparedChange> {
-  const runs = await context.prepareQuery(chosenRows(context.sql, change, await findTable(context, change.table)), {
-    target: change.table,
-  });
+  const table = await findTable(context, change.table);
+  const runs = await context.prepareQuery(chosenRows(context.sql, change, table), { target: change.table });
   if (runs.first.columns.length !== 2 + valuesOf(change).length) {
     runs.close();
     throw new SqlError('InvalidSql', 'a column gets several values');
   }
+  const assigned = columnsOfParameters(context.sql, [valuesOf(change).map(({ value }) => value)], changedColumns(table, change));
   return {
-    parameters: runs.first.parameters,
+    parameters: await withColumnTypes(context.services.database.connection, runs.first.parameters, assigned),
     close: runs.close,
     async run(values, signal) {
       for (let tries = 1; ; tries++) {
@@ -60,11 +62,7 @@ function changedColumns(table: StoredTable, change: RowChange): TableColumn[] {
 function chosenRows(sql: string, change: RowChange, table: StoredTable): ComposedSql {
   const query = new ComposedSql(sql).add(`select ${quotedName(FILE)}, ${quotedName(ROW)}`);
   const columns = changedColumns(table, change);
-  for (const [i, { value }] of valuesOf(change).entries()) {
-    // A parameter that stands alone has the type of the column.
-    const isParameter = /^(\$\w+|\?)$/.test(sql.slice(value.start, value.end));
-    query.add(', ', ...(isParameter ? ['cast(', value, ` as ${columns[i]!.type})`] : ['(', value, '\n)']));
-  }
+  for (const [i, { value }] of valuesOf(change).entries()) query.add(', ', ...assignedValue(sql, value, columns[i]!));
   query.add(` from ${quotedName(TARGET)} as ${quotedName(change.alias ?? partsOf(change.table).table)}`);
   return change.where ? query.add(' where (', change.where, '\n)') : query;
 }

@@ -2,15 +2,16 @@ import { quotedName } from '../../../fuxi/client.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
 import { givenColumns } from '../../core/given-columns.ts';
+import { replacedPartitions } from '../../core/replaced-partitions.ts';
 import { findColumn } from '../../core/table-columns.ts';
 import { columnsOfParameters, valuesQuery } from '../../core/values-query.ts';
 import type { Publication } from '../../store/publish.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
 import { checkValues } from '../check-values.ts';
+import { withColumnTypes } from '../parameter-types.ts';
 import { notesOf, RESULT } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
 import type { Runs } from '../session.ts';
-import { typesByName } from '../types-by-name.ts';
 import { type ChangeContext, countRows, findTable, type PreparedChange } from './context.ts';
 
 type Insert = ChangeOf<'insert'>;
@@ -26,10 +27,8 @@ export async function prepareInsert(context: ChangeContext, change: Insert): Pro
     rows[0]!.map(() => ''),
   );
   const prepared = await insertRows(context, change, await context.prepareQuery(valuesQuery(sql, rows, columns)));
-  // Some clients send only values of the type that they are told.
   const wanted = columnsOfParameters(sql, rows, columns);
-  const types = await typesByName(services.database.connection, new Set([...wanted.values()].map(({ type }) => type)));
-  return { ...prepared, parameters: prepared.parameters.map((type, i) => types.get(wanted.get(i)?.type ?? '') ?? type) };
+  return { ...prepared, parameters: await withColumnTypes(services.database.connection, prepared.parameters, wanted) };
 }
 
 /** @param runs gives the rows. It is closed if they do not fit */
@@ -89,21 +88,21 @@ async function fixedValues(
   return fixed;
 }
 
-/** Without `partition`, all rows of the table are replaced, and otherwise only those of the partitions that are named or that the new rows have. */
+/** Without `partition`, all rows of the table are replaced, and otherwise only those of the partitions that the clause selects. */
 function replacement(
-  { version, files, partitionedBy }: StoredTable,
+  { version, files, columns, partitionedBy }: StoredTable,
   { partition }: Pick<Insert, 'partition'>,
   fixed: ReadonlyMap<number, string | null>,
   add: readonly TableFile[],
 ): Publication {
-  const isOne = partitionedBy.every((id) => fixed.has(id));
-  const partitions = isOne ? [partitionedBy.map((id) => fixed.get(id)!)] : add.map((file) => file.partition);
-  const replaced = new Set(partitions.map((each) => JSON.stringify(each)));
-  const remove = partition ? files.filter((file) => replaced.has(JSON.stringify(file.partition))) : files;
+  const named = partition?.map(({ column }) => findColumn(columns, column)!.id);
+  const added = add.map((file) => file.partition);
+  const replaced = named && replacedPartitions(partitionedBy, named, fixed, added);
+  const remove = replaced ? files.filter((file) => replaced.includes(file.partition)) : files;
   return {
     change: 'overwrite',
     add,
     remove: remove.map(({ path }) => path),
-    replaced: { version, partitions: partition ? partitions : 'all' },
+    replaced: { version, partitions: replaced?.patterns ?? 'all' },
   };
 }

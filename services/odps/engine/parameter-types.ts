@@ -1,0 +1,16 @@
+import type { DuckDBConnection, DuckDBType } from '@duckdb/node-api';
+import type { TableColumn } from '../core/table-columns.ts';
+import { typesByName } from './types-by-name.ts';
+
+/**
+ * Gives each parameter that is assigned to a column the type of that column, because some clients send only values of the type that they are told.
+ * @param columns by the indexes of the parameters
+ */
+export async function withColumnTypes(
+  connection: DuckDBConnection,
+  parameters: readonly DuckDBType[],
+  columns: ReadonlyMap<number, TableColumn>,
+): Promise<DuckDBType[]> {
+  const types = await typesByName(connection, new Set([...columns.values()].map(({ type }) => type)));
+  return parameters.map((type, i) => types.get(columns.get(i)?.type ?? '') ?? type);
+}

@@ -1,0 +1,66 @@
+/** Finds the tables of a query in its tokens. DuckDB's parser can't be asked, because it refuses much of what clients write about the catalogue. */
+import { READERS } from '../core/read-file-options.ts';
+import { closing } from '../core/rename-tables.ts';
+import type { Token } from '../core/sql-tokens.ts';
+import { is } from '../core/token-reader.ts';
+
+/** A table, a path, or a function that reads files. */
+export interface TableUse {
+  readonly schema?: string | undefined;
+  readonly name: string;
+}
+
+/** What is known within one pair of brackets. */
+interface Scope {
+  /** Elsewhere, `from` belongs to a function such as `extract`. */
+  isQuery: boolean;
+  isInFrom: boolean;
+}
+
+const AFTER_FROM = new Set('select values with where group having window qualify order limit offset union intersect except'.split(' '));
+const BEFORE_TABLE = new Set(['lateral', 'only']);
+
+/** Without CTEs, and without functions that only generate rows. */
+export function tablesRead(tokens: readonly Token[]): TableUse[] {
+  const tables: TableUse[] = [];
+  const scopes: Scope[] = [{ isQuery: true, isInFrom: false }];
+  let expectsTable = false;
+  for (const [at, token] of tokens.entries()) {
+    const scope = scopes.at(-1)!;
+    const before = tokens[at - 1];
+    const word = token.kind === 'word' && !is(before, '.') && !is(before, 'as') ? token.value : '';
+    const isTable: boolean = expectsTable;
+    expectsTable = false;
+    if (is(token, '(') || is(token, '[')) {
+      scopes.push({ isQuery: is(tokens[at + 1], 'from'), isInFrom: isTable });
+      expectsTable = isTable;
+    } else if (is(token, ')') || is(token, ']')) {
+      if (scopes.length > 1) scopes.pop();
+    } else if (word === 'from') {
+      expectsTable = scope.isQuery && !(is(before, 'distinct') && (is(tokens[at - 2], 'is') || is(tokens[at - 2], 'not')));
+      scope.isInFrom ||= expectsTable;
+    } else if (AFTER_FROM.has(word) && !is(tokens[at + 1], 'ordinality')) {
+      scope.isQuery ||= word === 'select' || word === 'with';
+      scope.isInFrom = false;
+    } else if (word === 'join' || is(token, ',')) expectsTable = scope.isInFrom;
+    else if (BEFORE_TABLE.has(word)) expectsTable = isTable;
+    else if (isTable) tables.push(...tableAt(tokens, at));
+  }
+  return tables.filter(({ schema, name }) => schema !== undefined || !isCte(tokens, name));
+}
+
+function tableAt(tokens: readonly Token[], first: number): TableUse[] {
+  let last = first;
+  while (is(tokens[last + 1], '.') && tokens[last + 2]) last += 2;
+  const name = tokens[last]!.value;
+  if (is(tokens[last + 1], '(') && !Object.hasOwn(READERS, name)) return [];
+  return [{ schema: last > first ? tokens[last - 2]!.value : undefined, name }];
+}
+
+/** `with name [(columns)] as [[not] materialized] (`. */
+const isCte = (tokens: readonly Token[], name: string): boolean =>
+  tokens.some(({ value }, at) => {
+    if (value !== name || !['with', 'recursive', ','].some((word) => is(tokens[at - 1], word))) return false;
+    const as = (is(tokens[at + 1], '(') ? closing(tokens, at + 1) : at) + 1;
+    return is(tokens[as], 'as') && ['(', 'materialized', 'not'].some((word) => is(tokens[as + 1], word));
+  });
