@@ -27,6 +27,8 @@ export interface TableColumn {
   isVirtual?: true;
   /** The type for queries that calculate with a column of text. Its values come back in another spelling then, such as 1.1 for 1.10. */
   also?: string;
+  /** Of CSV: how the numbers of `also` are written, if SQL writes them in another way. */
+  alsoWritten?: NumberSpelling;
   /** The type is `also` of what it was, because the query needs it. */
   isNeeded?: true;
   /** The type was set by hand. */
@@ -40,7 +42,12 @@ export interface TableColumn {
 }
 
 /** `thousands` is empty where digits are not grouped. */
-export type Spelling = { dateFormat: string } | { decimal: string; thousands: string };
+export interface NumberSpelling {
+  decimal: string;
+  thousands: string;
+}
+
+export type Spelling = { dateFormat: string } | NumberSpelling;
 
 /** How a CSV file is written. */
 export interface CsvForm {

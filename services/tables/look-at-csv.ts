@@ -52,9 +52,9 @@ export async function lookAtCsv(
     (scan = new CsvScan(file.path, start)).push(begun.subarray(start.skip));
   }
   scan.end(isWhole);
-  const { start, kinds, firstKinds, secondHeader } = scan;
+  const { start, kinds, firstKinds, secondHeader, hasEmptyRows } = scan;
   for (const position of sample.parts) await lookAtPart(file, position, sample.partBytes, options.encoding, start, kinds);
-  return { path: file.path, file: place, start, kinds, firstKinds, secondHeader };
+  return { path: file.path, file: place, start, kinds, firstKinds, secondHeader, hasEmptyRows };
 }
 
 class CsvScan {
@@ -79,6 +79,10 @@ class CsvScan {
     });
   }
 
+  get hasEmptyRows(): boolean {
+    return this.#rows.cells.hasEmptyRows;
+  }
+
   push(part: Uint8Array): void {
     this.#rows.push(part);
   }
@@ -93,9 +97,11 @@ function addKinds({ cells }: CsvRows, bytes: Uint8Array, kinds: readonly ColumnK
     const column = kinds[i]!;
     const [start, end] = [cells.starts[i]!, cells.ends[i]!];
     if (start === end) continue;
+    const found = column.isText ? 0 : kindsOf(bytes, start, end);
+    column.spellings.add(found, bytes, start, end);
     if (column.isText) column.add(column.isMixed ? 0 : wholeKinds(bytes, start, end));
     else {
-      column.add(kindsOf(bytes, start, end));
+      column.add(found);
       if (column.isText)
         column.example = `${JSON.stringify(String(bytes.subarray(start, Math.min(end, start + EXAMPLE_LENGTH_MAX))))} in ${where}`;
     }

@@ -5,6 +5,7 @@ import { ROW_BYTES_MAX } from './core/csv-rows.ts';
 import { jsonColumns } from './core/json-reading.ts';
 import { JsonShape, parseWithDigits } from './core/json-shape.ts';
 import { JsonValues } from './core/json-values.ts';
+import { renamedNotes } from './core/unique-names.ts';
 import { decoded, hasUtf8, notUtf8 } from './letters.ts';
 import { type Sample, samplesOf, type TableFile } from './samples.ts';
 
@@ -32,13 +33,18 @@ export async function planJson(files: readonly TableFile[], options: TableOption
   const columns = all.fields.size > 0 ? jsonColumns(all) : [];
   const isWhole = samples.every((sample) => sample.isWhole);
   const nested = isWhole ? [] : columns.flatMap(({ name, type }) => (type.startsWith('STRUCT') && !options.types?.[name] ? [name] : []));
+  const notes = [
+    ...renamedNotes(
+      columns.map(({ name, key }) => key || name),
+      columns.map(({ name }) => name),
+    ),
+    ...(nested.length > 0 ? [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] : []),
+  ];
   return {
     columns,
     ...(uncut.length > 0 ? { uncut: uncut.sort((a, b) => a - b) } : {}),
     ...(isWhole ? {} : { sampled: true }),
-    ...(nested.length > 0
-      ? { notes: [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] }
-      : {}),
+    ...(notes.length > 0 ? { notes } : {}),
   };
 }
 

@@ -83,12 +83,15 @@ export const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'
 
 export const quotedName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
-/** DuckDB's message, without advice on options that a job can't set. */
+/** DuckDB's message, without advice on options that a job can't set, and without long lists. */
 export function duckDbMessage(error: unknown): string {
-  return messageOf(error)
+  return withFewCandidates(messageOf(error))
     .replace(/\n+(Possible (fixes|solutions?):|Try auto-detecting).*/is, '')
     .trim();
 }
+
+/** DuckDB lists every overload of a function, which are over 40 for an operator. */
+export const withFewCandidates = (message: string): string => message.replace(/(Candidate functions:(?:\n\t.*){3})(?:\n\t.*)+/, '$1\n\t…');
 
 /** Leaves out the line of SQL at the end of DuckDB's message, for statements that are not the user's. */
 export const withoutSql = (message: string): string => message.replace(/\n\nLINE \d+:.*/s, '').trimEnd();

@@ -4,6 +4,7 @@
  * choose alike.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { textNote } from '../../tables/client.ts';
 import type { TableColumn } from '../../tables/contract.ts';
 import { queryProblem } from './check-query.ts';
 import { duckDbMessage, quoted, quotedName } from './database.ts';
@@ -16,8 +17,11 @@ export interface TypedTable {
 }
 
 export interface QueryMisfit {
+  /** DuckDB's message. */
   problem: string;
-  /** Values of the input that may have caused it. */
+  /** A column of text that has caused it, and what the query can do. */
+  cause?: string;
+  /** Values of the input that may have caused it, if no single column has. */
   reasons: string[];
 }
 
@@ -43,11 +47,26 @@ export async function chooseTypes(
   const fits = async (): Promise<boolean> => (await bind()) === undefined && (choices.length === 0 || (await converts(connection, sql)));
 
   if (await fits()) return undefined;
+  // A query may convert a regional spelling by itself, and then it needs that column as text.
+  const plain = choices.filter(({ alsoWritten }) => !alsoWritten);
+  if (!(await needTypes(plain, fits)) && plain.length < choices.length) await needTypes(choices, fits);
+  const problem = await bind();
+  if (problem === undefined) return undefined;
+  const suspects = columns.filter((column) => isNamed(column) && column.because && !column.also).slice(0, REASONS_MAX);
+  const cause = await findCause(suspects, bind);
+  const reasons = cause || !/VARCHAR/.test(problem) ? [] : suspects.map(({ name, because }) => `${name} is text because of ${because}`);
+  return { problem, ...(cause ? { cause } : {}), reasons };
+}
+
+/** Gives as few columns their other type as the query needs. @returns whether it fits then */
+async function needTypes(choices: readonly TableColumn[], fits: () => Promise<boolean>): Promise<boolean> {
   const types = new Map(choices.map((column) => [column, column.type]));
-  const need = (column: TableColumn): void => void Object.assign(column, { type: column.also, isNeeded: true });
+  const need = (column: TableColumn): void =>
+    void Object.assign(column, { type: column.also, isNeeded: true }, column.alsoWritten && { written: column.alsoWritten });
   const leave = (column: TableColumn): void => {
     column.type = types.get(column)!;
     delete column.isNeeded;
+    delete column.written;
   };
   for (const column of choices) need(column);
   const isHelped = choices.length > 0 && (await fits());
@@ -55,14 +74,24 @@ export async function chooseTypes(
     leave(column);
     if (isHelped && !(await fits())) need(column);
   }
-  const problem = await bind();
-  if (problem === undefined) return undefined;
-  const reasons = columns.filter(isNamed).flatMap(({ name, because }) => (because ? [`${name} is text because of ${because}`] : []));
-  return { problem, reasons: reasons.slice(0, REASONS_MAX) };
+  return isHelped;
+}
+
+/** Finds the column of text that the query takes for numbers or dates. */
+async function findCause(suspects: readonly TableColumn[], bind: () => Promise<string | undefined>): Promise<string | undefined> {
+  for (const column of suspects)
+    for (const wanted of ['DOUBLE', 'TIMESTAMP'] as const) {
+      column.type = wanted;
+      const problem = await bind();
+      column.type = 'VARCHAR';
+      await bind();
+      if (problem === undefined) return textNote(column, wanted);
+    }
+  return undefined;
 }
 
 const WORDS = /[\p{L}\p{N}_]+/gu;
-const REASONS_MAX = 5;
+const REASONS_MAX = 10;
 
 /** DuckDB compares a column of text with the number 1.1 by making numbers of all its values. Whether it does shows only when the query runs. */
 async function converts(connection: DuckDBConnection, sql: string): Promise<boolean> {

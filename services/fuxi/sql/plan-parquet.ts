@@ -6,7 +6,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
-import type { TableFile } from '../../tables/client.ts';
+import { renamedNotes, type TableFile } from '../../tables/client.ts';
 import type { TableColumn, TableReading } from '../../tables/contract.ts';
 import { FuxiError } from '../contract.ts';
 import { PARQUET_MARK, TAIL_BYTES } from '../core/parquet.ts';
@@ -48,16 +48,25 @@ export async function planParquet<File extends TableFile>(
       });
     const exact = looked.length > 1 ? await typesOfLongIds(connection, list) : new Map();
     const texts = [...exact].flatMap(([name, { type }]) => (type === 'VARCHAR' ? [name] : []));
-    return {
-      columns: found.getRows().map(([name, type]) => ({ name: String(name), type: String(type), ...exact.get(String(name)) })),
-      ...(step > 1 ? { sampled: true } : {}),
-      ...(texts.length > 0
-        ? { notes: [`${texts.join(', ')}: text, because some files have long whole numbers and others have decimals`] }
-        : {}),
-    };
+    const columns = found.getRows().map(([name, type]) => ({ name: String(name), type: String(type), ...exact.get(String(name)) }));
+    const names = columns.map(({ name }) => name);
+    const notes = [
+      ...renamedNotes(await namesInFiles(connection, list, names), names),
+      ...(texts.length > 0 ? [`${texts.join(', ')}: text, because some files have long whole numbers and others have decimals`] : []),
+    ];
+    return { columns, ...(step > 1 ? { sampled: true } : {}), ...(notes.length > 0 ? { notes } : {}) };
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+/** DuckDB appends a number to a name that differs from an earlier one only in case. */
+async function namesInFiles(connection: DuckDBConnection, list: string, names: readonly string[]): Promise<readonly string[]> {
+  const base = (name: string): string => name.replace(/_\d+$/, '');
+  const all = new Set(names.map((name) => name.toLowerCase()));
+  if (!names.some((name) => base(name) !== name && all.has(base(name).toLowerCase()))) return names;
+  const own = new Set((await connection.runAndReadAll(`select distinct name from parquet_schema(${list})`)).getRows().map(String));
+  return names.map((name) => (own.has(name) ? name : base(name)));
 }
 
 /**

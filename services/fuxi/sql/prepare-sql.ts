@@ -79,9 +79,8 @@ function refuse(problem: string | undefined): void {
 /** The data can be the cause, where a column was expected to have numbers. */
 function refuseMisfit(misfit: QueryMisfit | undefined): void {
   if (!misfit) return;
-  const { problem, reasons } = misfit;
-  if (reasons.length === 0) refuse(problem);
-  throw new FuxiError('InvalidJob', `the SQL does not fit the input: ${[problem, ...reasons].join('\n')}\n${CONVERT}`);
+  const { problem, cause, reasons } = misfit;
+  if (!cause && reasons.length === 0) refuse(problem);
+  const lines = [...(cause ? [cause] : reasons), problem.split('\n', 1)[0]];
+  throw new FuxiError('InvalidJob', `the SQL does not fit the input: ${lines.join('\n')}`);
 }
-
-const CONVERT = 'The query can convert such values, for example with try_cast(amount as double)';

@@ -3,15 +3,18 @@
  * largest value, the numbers decide.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import type { TableColumn } from '../../tables/contract.ts';
+import { numberPattern } from '../../tables/client.ts';
+import type { NumberSpelling, TableColumn } from '../../tables/contract.ts';
 import { editExactly } from '../core/duckdb-json.ts';
 import { quoted } from './database.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
+/** Those with `also`, by their names in lower case. */
+type Columns = ReadonlyMap<string, TableColumn>;
 
 /** @returns the query as it should run */
 export async function sortedAsNumbers(connection: DuckDBConnection, sql: string, columns: readonly TableColumn[]): Promise<string> {
-  const types = new Map(columns.flatMap(({ name, also, isNeeded }) => (also && !isNeeded ? [[name.toLowerCase(), also] as const] : [])));
+  const types = new Map(columns.filter(({ also, isNeeded }) => also && !isNeeded).map((column) => [column.name.toLowerCase(), column]));
   if (types.size === 0 || !/\border\s+by\b|\b(max|min)\s*\(/i.test(sql)) return sql;
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
   const written = String(answer.getRows()[0]![0]);
@@ -28,7 +31,7 @@ export async function sortedAsNumbers(connection: DuckDBConnection, sql: string,
 }
 
 /** @param selected what the query around it selects, to which `order by 2` refers */
-function withCasts(value: unknown, outer: ReadonlyMap<string, string>, selected: readonly Fields[] = []): unknown {
+function withCasts(value: unknown, outer: Columns, selected: readonly Fields[] = []): unknown {
   if (Array.isArray(value)) return value.map((item) => withCasts(item, outer, selected));
   if (typeof value !== 'object' || value === null) return value;
   // Within an expression, as in `rank() over (order by 1)`, a number is just that.
@@ -41,7 +44,7 @@ function withCasts(value: unknown, outer: ReadonlyMap<string, string>, selected:
 }
 
 /** `max(p)` becomes `arg_max(p, try_cast(p as double))`, which gives the value as it is written. */
-function byNumber(call: Fields, types: ReadonlyMap<string, string>): Fields {
+function byNumber(call: Fields, types: Columns): Fields {
   const [column, ...others] = call.children as Fields[];
   const name = String(call.function_name);
   if ((name !== 'max' && name !== 'min') || !column || others.length > 0) return call;
@@ -56,27 +59,48 @@ function byNumber(call: Fields, types: ReadonlyMap<string, string>): Fields {
 }
 
 /** `order by price` after `select p as price`. */
-function renamed({ class: kind, alias, column_names: names }: Fields, types: ReadonlyMap<string, string>): [string, string][] {
+function renamed({ class: kind, alias, column_names: names }: Fields, types: Columns): [string, TableColumn][] {
   const type = kind === 'COLUMN_REF' && alias ? types.get((names as string[]).at(-1)!.toLowerCase()) : undefined;
   return type === undefined ? [] : [[String(alias).toLowerCase(), type]];
 }
 
-function withCast(order: Fields, types: ReadonlyMap<string, string>, selected: readonly Fields[] = []): Fields {
+function withCast(order: Fields, types: Columns, selected: readonly Fields[] = []): Fields {
   const written = order.expression as Fields;
   const place = written.class === 'CONSTANT' ? Number((written.value as Fields).value) : 0;
   const column = selected[place - 1] ? { ...selected[place - 1]!, alias: '' } : written;
   const names = column.class === 'COLUMN_REF' ? ((column as Fields).column_names as string[]) : [];
-  const type = types.get(names.at(-1)?.toLowerCase() ?? '');
-  if (type === undefined) return order;
-  const { query_location } = column;
-  const cast = {
-    class: 'CAST',
-    type: 'OPERATOR_CAST',
-    alias: '',
-    query_location,
-    child: column,
-    cast_type: { id: type.replace(/^DECIMAL.*/, 'DOUBLE'), type_info: null },
-    try_cast: true,
-  };
-  return { ...order, expression: cast };
+  const { also, alsoWritten } = types.get(names.at(-1)?.toLowerCase() ?? '') ?? {};
+  if (also === undefined) return order;
+  const value = alsoWritten ? withPlainNumbers(column, alsoWritten) : column;
+  return { ...order, expression: tryCast(value, also.replace(/^DECIMAL.*/, 'DOUBLE')) };
 }
+
+/** Other values stay as they are, since an expression may have the name of the column. */
+function withPlainNumbers(column: Fields, spelling: NumberSpelling): Fields {
+  const value = call('trim', tryCast(column, 'VARCHAR'));
+  const when_expr = call('regexp_full_match', value, text(numberPattern(spelling)));
+  const then_expr = call('replace', call('replace', value, text(spelling.thousands), text('')), text(spelling.decimal), text('.'));
+  return { class: 'CASE', type: 'CASE_EXPR', case_checks: [{ when_expr, then_expr }], else_expr: value };
+}
+
+const tryCast = (child: Fields, id: string): Fields => ({
+  class: 'CAST',
+  type: 'OPERATOR_CAST',
+  child,
+  cast_type: { id, type_info: null },
+  try_cast: true,
+});
+
+const call = (function_name: string, ...children: Fields[]): Fields => ({
+  class: 'FUNCTION',
+  type: 'FUNCTION',
+  function_name,
+  children,
+  order_bys: { type: 'ORDER_MODIFIER', orders: [] },
+});
+
+const text = (value: string): Fields => ({
+  class: 'CONSTANT',
+  type: 'VALUE_CONSTANT',
+  value: { type: { id: 'VARCHAR', type_info: null }, is_null: false, value },
+});

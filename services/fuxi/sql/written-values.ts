@@ -1,28 +1,34 @@
 import { numberPattern } from '../../tables/client.ts';
-import type { Spelling, TableColumn } from '../../tables/contract.ts';
+import type { NumberSpelling, Spelling, TableColumn } from '../../tables/contract.ts';
 import { quoted } from './database.ts';
 
 /** A double holds all numbers of so many digits. */
 const DOUBLE_DIGITS = 15;
+const WHOLE = /^u?(tiny|small|big|huge)?int/i;
 
 /** @param text SQL for a value as it is written. @returns SQL for the date or number. It fails for a value in another spelling */
-export function fromSpelling(text: string, { name, type, isGiven }: TableColumn, spelling: Spelling): string {
+export function fromSpelling(text: string, column: TableColumn, spelling: Spelling): string {
   const value = `trim(${text})`;
   const [read, wanted] =
     'dateFormat' in spelling
       ? [`try_strptime(${value}, ${quoted(spelling.dateFormat)})`, `date in the format ${spelling.dateFormat}`]
-      : [
-          numberIn(value, type, spelling, isGiven),
-          `${type} in the given spelling${isGiven ? '' : `, with at most ${DOUBLE_DIGITS} digits`}`,
-        ];
-  const failure = `error(${quoted(`column ${name}: `)} || ${text} || ${quoted(` is no ${wanted}`)})`;
+      : [numberIn(value, column, spelling), wantedNumber(column)];
+  const failure = `error(${quoted(`column ${column.name}: `)} || ${text} || ${quoted(` is no ${wanted}`)})`;
   return `case when ${text} is not null then coalesce(${read}, ${failure}) end`;
 }
 
-function numberIn(value: string, type: string, spelling: Extract<Spelling, { decimal: string }>, isGiven = false): string {
+function wantedNumber({ type, isGiven, isNeeded }: TableColumn): string {
+  if (isNeeded) return `${type} like the values in the samples; set the type of the column, and its decimal and thousands separators`;
+  return `${type} in the given spelling${isGiven ? '' : `, with at most ${DOUBLE_DIGITS} digits`}`;
+}
+
+/** Only a type that the user has chosen may round a value. */
+function numberIn(value: string, { type, isGiven }: TableColumn, spelling: NumberSpelling): string {
   const plain = `replace(replace(${value}, ${quoted(spelling.thousands)}, ''), ${quoted(spelling.decimal)}, '.')`;
-  const fits = isGiven ? '' : ` and length(regexp_replace(${value}, '[^0-9]', '', 'g')) <= ${DOUBLE_DIGITS}`;
-  return `case when regexp_full_match(${value}, ${quoted(numberPattern(spelling, type))})${fits} then ${plain} end`;
+  const scale = isGiven ? undefined : /^DECIMAL\(\d+,(\d+)\)$/.exec(type)?.[1];
+  const fraction = WHOLE.test(type) ? '0+' : scale ? `[0-9]{0,${scale}}0*` : undefined;
+  const fits = type === 'DOUBLE' && !isGiven ? ` and length(regexp_replace(${value}, '[^0-9]', '', 'g')) <= ${DOUBLE_DIGITS}` : '';
+  return `case when regexp_full_match(${value}, ${quoted(numberPattern(spelling, fraction))})${fits} then ${plain} end`;
 }
 
 /** DuckDB would round 7.5 if its column is given a type of whole numbers. */

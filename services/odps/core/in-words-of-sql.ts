@@ -2,6 +2,7 @@
 const WORDS: readonly [RegExp, string][] = [
   [/set "header": true in "table"/, "write read_csv('…', header = true)"],
   [/Read them as inputs of their own, or set "header" in "table"/, "Read them as tables of their own, or write read_csv('…', header = …)"],
+  [/set "thousands": "\." in "table"/, "write read_csv('…', thousands = '.')"],
   [/set "encoding" in "table"/, "write read_csv('…', encoding = '…')"],
   [/"table": \{ "encoding": "windows-1252" \} beside "format"/, "read_csv('…', encoding = 'windows-1252')"],
   [/with "format": "parquet"/, "with read_parquet('…')"],

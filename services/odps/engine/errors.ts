@@ -1,6 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { FeitianError, hasCode } from '../../base/errors.ts';
-import { duckDbMessage, parseRounded, quoted, withoutSql } from '../../fuxi/client.ts';
+import { duckDbMessage, parseRounded, type QueryMisfit, quoted, withFewCandidates, withoutSql } from '../../fuxi/client.ts';
 import { type SqlCode, SqlError } from '../contract.ts';
 import { inWordsOfSql } from '../core/in-words-of-sql.ts';
 
@@ -20,7 +20,7 @@ const TABLES = `"show tables" lists the tables. A file has its path in quotes, s
 
 /** The first line says what is wrong, and further lines what could help. */
 export function mistakeIn(sql: string, { error_message: text = '', position }: Mistake): SqlError {
-  const [first = '', ...more] = text.split('\n');
+  const [first = '', ...more] = withFewCandidates(text).split('\n');
   const [, file] = /^Cannot access file "(.*)"/.exec(first) ?? [];
   const isTable = file !== undefined || /^Table with name .* does not exist/.test(first);
   // DuckDB would propose tables of its own catalogue.
@@ -34,6 +34,14 @@ export async function bindingMistake(connection: DuckDBConnection, sql: string, 
   const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)})::varchar`);
   const found = parseRounded(String(answer.getRows()[0]![0])) as Mistake;
   return mistakeIn(sql, found.error ? found : { error: true, error_message: withoutType(problem) });
+}
+
+/** A column that is unexpectedly text explains more than DuckDB's message and its list of functions, so it comes first. */
+export function withCauses(mistake: SqlError, { cause, reasons }: QueryMisfit, notes: readonly string[]): SqlError {
+  const { hint: own, ...details } = mistake.details;
+  const hint = [...[...reasons, ...notes].map((note) => `${note}.`), cause ? '' : own].filter(Boolean).join(' ');
+  const reason = cause ? `${cause}. ${mistake.reason}` : mistake.reason;
+  return new SqlError(mistake.code, reason, { details: { ...details, ...(hint === '' ? {} : { hint }) } });
 }
 
 const withoutType = (message: string): string => withoutSql(message).replace(/^[A-Z][A-Za-z -]* Error: /, '');

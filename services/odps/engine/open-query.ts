@@ -29,7 +29,7 @@ import type { StoredTable } from '../store/stored-table.ts';
 import type { TableStore } from '../store/table-store.ts';
 import { checkGroup } from './check-rights.ts';
 import { describeQuery, type QueryDescription } from './describe-query.ts';
-import { bindingMistake } from './errors.ts';
+import { bindingMistake, withCauses } from './errors.ts';
 import { bytesRead, chooseParts, fillTables, limitProblem, type NeededByTable, planTables } from './fill-tables.ts';
 import type { FileServices } from './find-files.ts';
 import { findSources, type View } from './find-sources.ts';
@@ -154,8 +154,7 @@ export async function openQuery(
     const misfit = await chooseTypes(connection, statement.query, [...tables, ...views.map((view) => ({ ...view, columns: [] }))], false);
     if (misfit) {
       const mistake = statement.edited.relocated(await bindingMistake(connection, statement.edited.sql, misfit.problem));
-      const hint = [mistake.details.hint, ...misfit.reasons, ...otsNotes.map((note) => `${note}.`)].filter(Boolean).join(' ');
-      throw new SqlError(mistake.code, mistake.reason, { details: { ...mistake.details, ...(hint === '' ? {} : { hint }) } });
+      throw withCauses(mistake, misfit, otsNotes);
     }
     const columns = tables.flatMap((table) => table.columns);
     const query = await sortedAsNumbers(connection, statement.query, columns);

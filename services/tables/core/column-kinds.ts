@@ -1,3 +1,4 @@
+import { NumberSpellings } from './number-spellings.ts';
 import {
   ANY_KIND,
   AS_BOOLEAN,
@@ -55,6 +56,8 @@ export class ColumnKinds {
   example: string | undefined;
   /** What the values before the example are. */
   before: 'DOUBLE' | 'TIMESTAMP' | undefined;
+  /** Only CSV adds its values. */
+  readonly spellings = new NumberSpellings();
   #kinds = ANY_KIND;
   /** How many decimals numbers have that are not whole. */
   #decimals = 0;
@@ -84,6 +87,7 @@ export class ColumnKinds {
   /** Adds what is known of the same column in another file. */
   merge(other: ColumnKinds): void {
     this.values += other.values;
+    this.spellings.merge(other.spellings);
     if (this.example === undefined) [this.example, this.before] = [other.example, other.before];
     this.#isLong ||= other.#isLong;
     this.#hasPlain ||= other.#hasPlain;

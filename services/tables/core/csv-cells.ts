@@ -2,7 +2,7 @@
  * Cuts CSV into rows and cells.
  *
  *   - A cell can stand in quotes. Within them, `""` is a quote; where the file has `backslash`, `\"` is one too, as Spark, Hive and MySQL write it.
- *   - A row ends at `\n`, `\r\n` or `\r`, also if a file mixes them. Lines without any text are left out.
+ *   - A row ends at `\n`, `\r\n` or `\r`, also if a file mixes them. Lines without any text are left out, also those with only delimiters, which spreadsheets save for empty rows.
  *   - Spaces between a delimiter and a quote don't matter. A quote in the middle of a cell is text.
  */
 export interface CsvSyntax {
@@ -31,6 +31,8 @@ export class CsvCells {
   problem: { cell: number; message: string } | undefined;
   /** Blank lines are above the row. */
   isBelowBlank = false;
+  /** A line with only delimiters was left out. */
+  hasEmptyRows = false;
   textEnd = 0;
   #text: Uint8Array = Buffer.from(new ArrayBuffer(1024));
   readonly #delimiter: number;
@@ -74,7 +76,7 @@ export class CsvCells {
         }
         if (at === end) {
           if (!isLast) return -1;
-          if (isBlank && this.count === 1) this.count = 0;
+          if (isBlank) this.#leaveOut();
           return end;
         }
         if (bytes[at] !== delimiter) break;
@@ -85,13 +87,16 @@ export class CsvCells {
         if (bytes[at + 1] === NEWLINE && at + 1 < end) at++;
       }
       at++;
-      if (!isBlank || this.count > 1) return at;
-      this.isBelowBlank = true;
-      if (at === end) {
-        this.count = 0;
-        return end;
-      }
+      if (!isBlank) return at;
+      this.#leaveOut();
+      if (at === end) return end;
     }
+  }
+
+  #leaveOut(): void {
+    if (this.count > 1) this.hasEmptyRows = true;
+    this.isBelowBlank = true;
+    this.count = 0;
   }
 
   /** @param start behind the quote. @returns where the delimiter or the end of the row is */

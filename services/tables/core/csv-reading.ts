@@ -2,9 +2,9 @@
 import { quantity } from '../../base/units.ts';
 import type { CsvForm, TableOptions, TableReading } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
+import { csvColumns, type FoundColumn } from './csv-columns.ts';
 import type { CsvStart } from './csv-start.ts';
-import { inGivenSpelling } from './given-spelling.ts';
-import { spellingNote } from './other-spellings.ts';
+import { renamedNotes, uniqueNames } from './unique-names.ts';
 
 /** What was found out about one file. */
 export interface CsvLook {
@@ -18,6 +18,8 @@ export interface CsvLook {
   firstKinds: ColumnKinds[];
   /** The first row that looks like the header of another table. */
   secondHeader: number | undefined;
+  /** Some lines have only separators. */
+  hasEmptyRows: boolean;
   /** A guess, because the file is not UTF-8. */
   encoding?: string;
 }
@@ -36,6 +38,7 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
   const formOf = Array.from({ length: files }, () => 0);
   const parts: string[] = [];
   const guessed: string[] = [];
+  const renamed = new Set<string>();
   const titled = looks.filter(({ start }) => start.titles > 0).map(({ path }) => path);
 
   for (const look of looks) {
@@ -48,25 +51,17 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
     }
     if (!own && !header && options.header === undefined && look.firstKinds.every(({ isText, values }) => isText || values === 0))
       guessed.push(look.path);
-    const names = own ? rows[0]! : (header?.start.rows[0] ?? []);
-    const columns = columnNames(names, width).map((name, cell) =>
-      table.add(name, own ? [look.kinds[cell]] : [look.kinds[cell], look.firstKinds[cell]]),
-    );
+    const written = namesIn(own ? rows[0]! : (header?.start.rows[0] ?? []), width);
+    const names = uniqueNames(written);
+    for (const note of renamedNotes(written, names)) renamed.add(note);
+    const columns = names.map((name, cell) => table.add(name, own ? [look.kinds[cell]] : [look.kinds[cell], look.firstKinds[cell]]));
     const { encoding } = look;
     const form = JSON.stringify({ ...syntax, skip, header: own, columns, ...(encoding ? { encoding } : {}) } satisfies CsvForm);
     formOf[look.file] = forms.get(form) ?? forms.size;
     forms.set(form, formOf[look.file]!);
   }
-  const columns = table.list().map((column) => inGivenSpelling(column, options));
-  const converted = columns.filter(({ written }) => written);
-  // There is nothing to say about types that the user has chosen.
-  for (const name of [...converted.map(({ name }) => name), ...Object.keys(options.types ?? {})]) table.forget(name);
-  const mixed = table
-    .list()
-    .filter(({ type, isMixed }) => type === 'VARCHAR' && isMixed)
-    .map(({ name }) => name);
-  const spelled = table.spelledOtherwise(/^(DOUBLE|DECIMAL)/);
-  const times = table.spelledOtherwise(/^TIMESTAMP/);
+  const { columns, notes: ofColumns } = csvColumns(table.list(), new Set(looks.map(({ start }) => start.syntax.delimiter)), options);
+  const sparse = looks.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
   const second = looks.find(({ secondHeader }) => secondHeader !== undefined);
   const western = looks.filter(({ encoding }) => encoding).map(({ path }) => path);
   const notes = [
@@ -81,19 +76,9 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
     ...(guessed.length > 0
       ? [`nothing shows that the first row of ${listOf(guessed)} is a header, so it is data; if it is one, set "header": true in "table"`]
       : []),
-    ...(spelled.length > 0
-      ? [
-          `${spelled.join(', ')}: text, because numbers are written in several ways, such as 1.5 and 1.50; to compare them, write ${spelled[0]}::double`,
-        ]
-      : []),
-    ...(times.length > 0
-      ? [
-          `${times.join(', ')}: text, because times are written in another way than 2024-12-31 23:59:59; to compare them, write ${times[0]}::timestamp`,
-        ]
-      : []),
-    ...table.otherSpellings(),
-    ...(converted.length > 0 ? [`read in the given spelling: ${converted.map(({ name, type }) => `${name} ${type}`).join(', ')}`] : []),
-    ...(mixed.length > 0 ? [`${mixed.join(', ')}: 5 and 5.0 are the same number, and both are read as 5`] : []),
+    ...(sparse.length > 0 ? [`rows of only separators in ${listOf(sparse)} are left out, like blank lines`] : []),
+    ...renamed,
+    ...ofColumns,
   ];
   return {
     ok: true,
@@ -140,45 +125,13 @@ class Columns {
     return column.place;
   }
 
-  forget(name: string): void {
-    this.#columns.delete(name.toLowerCase());
-  }
-
-  /** The names of columns that are text because their values would come back in another spelling. @param also the type that the values have too */
-  spelledOtherwise(also: RegExp): string[] {
-    return [...this.#columns.values()]
-      .filter(({ kinds }) => kinds.values > 0 && kinds.type.type === 'VARCHAR' && also.test(kinds.type.also ?? ''))
-      .map(({ name }) => name);
-  }
-
-  otherSpellings(): string[] {
-    return [...this.#columns.values()].flatMap(({ name, kinds }) =>
-      kinds.example ? (spellingNote(name, kinds.example, kinds.before) ?? []) : [],
-    );
-  }
-
-  list(): TableReading['columns'] {
-    return [...this.#columns.values()].map(({ name, kinds }) => {
-      const type = kinds.type;
-      return {
-        name,
-        ...type,
-        ...(kinds.isMixed ? { isMixed: true } : {}),
-        ...(type.type === 'VARCHAR' && kinds.example ? { because: kinds.example } : {}),
-      };
-    });
+  list(): FoundColumn[] {
+    return [...this.#columns.values()];
   }
 }
 
-/** The names that DuckDB would give: a cell without text is `column3`, and a second `name` is `name_1`. */
-export function columnNames(header: readonly string[], width: number): string[] {
+/** As in DuckDB, a cell without text is `column3`. */
+function namesIn(header: readonly string[], width: number): string[] {
   const digits = String(width - 1).length;
-  const taken = new Set<string>();
-  return Array.from({ length: width }, (_, i) => {
-    const name = header[i]?.trim() || `column${String(i).padStart(digits, '0')}`;
-    let unique = name;
-    for (let n = 1; taken.has(unique.toLowerCase()); n++) unique = `${name}_${n}`;
-    taken.add(unique.toLowerCase());
-    return unique;
-  });
+  return Array.from({ length: width }, (_, i) => header[i]?.trim() || `column${String(i).padStart(digits, '0')}`);
 }

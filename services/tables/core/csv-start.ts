@@ -4,6 +4,7 @@
  */
 import { CsvCells, type CsvSyntax } from './csv-cells.ts';
 import { isHeader, ROWS_COMPARED } from './header.ts';
+import { type FirstRow, PREAMBLE_ROWS_MAX, preambleRows } from './preamble.ts';
 
 export interface CsvStart {
   syntax: CsvSyntax;
@@ -21,13 +22,10 @@ export interface CsvStart {
 
 const DELIMITERS = [',', ';', '\t', '|'];
 const SEPARATOR_LINE = /^"?sep=(.)"?\r?\n/;
-/** Of the lines above a table. */
-const TITLE_ROWS_MAX = 20;
 /** As many bytes tell how a file is written, unless its first rows are longer. */
 export const CSV_START_BYTES = 64 << 10;
 
-interface Row {
-  cells: string[];
+interface Row extends FirstRow {
   start: number;
 }
 
@@ -79,10 +77,12 @@ function tryOut(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, named: R
   const counts = new Map<number, number>();
   for (const { cells } of rows) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
   let [width] = [...counts].sort((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? [0];
-  let above = syntax.delimiter === '' ? 0 : rowsAbove(rows, width, named);
+  let above = syntax.delimiter === '' ? 0 : preambleRows(rows, width, named);
   // Where a short table has a long title, most rows are those of the title.
   const widest = Math.max(0, ...counts.keys());
-  if (width === 1 && widest > 1 && (above = rowsAbove(rows, widest, named)) > 0) width = widest;
+  const aboveWidest = widest > width ? preambleRows(rows, widest, named) : 0;
+  if (aboveWidest > 0 && (width === 1 || rows.slice(aboveWidest).every(({ cells }) => cells.length === widest)))
+    [above, width] = [aboveWidest, widest];
   const table = rows.slice(above);
   const cells = table.map((row) => row.cells);
   const fitting = cells.filter(({ length }) => length === width).length;
@@ -98,7 +98,7 @@ function tryOut(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, named: R
 
 function hasDecimalCommas(cells: readonly string[]): boolean {
   const withCommas = cells.filter((cell) => cell.includes(','));
-  return withCommas.length > 0 && withCommas.every((cell) => /^ *-?\d+,\d+ *$/.test(cell));
+  return withCommas.length > 0 && withCommas.every((cell) => /^ *[-+]?\d[\d.]*,\d+ *$/.test(cell));
 }
 
 function oneColumn(bytes: Uint8Array, isWhole: boolean, hasBackslash: boolean, named: ReadonlySet<string>): Try {
@@ -112,21 +112,12 @@ function firstRows(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax): { ro
   const rows: Row[] = [];
   let problems = 0;
   const cells = new CsvCells(syntax);
-  for (let at = 0; at < bytes.length && rows.length < ROWS_COMPARED + TITLE_ROWS_MAX; ) {
+  for (let at = 0; at < bytes.length && rows.length < ROWS_COMPARED + PREAMBLE_ROWS_MAX; ) {
     const next = cells.next(bytes, at, bytes.length, isWhole);
     if (next < 0) break;
-    if (cells.count > 0) rows.push({ cells: cells.texts(bytes), start: at });
+    if (cells.count > 0) rows.push({ cells: cells.texts(bytes), start: at, isBelowBlank: cells.isBelowBlank });
     if (cells.problem) problems++;
     at = next;
   }
   return { rows, problems };
-}
-
-/** How many rows are a title. These have text in one cell at most, and a header comes below them. */
-function rowsAbove(rows: readonly Row[], width: number, named: ReadonlySet<string>): number {
-  const filled = ({ cells }: Row): number => cells.filter((cell) => cell.trim() !== '').length;
-  const table = rows.findIndex((row) => row.cells.length === width && filled(row) > 1);
-  if (table <= 0 || table > TITLE_ROWS_MAX || width < 2 || rows.slice(0, table).some((row) => filled(row) > 1)) return 0;
-  const below = rows.slice(table + 1).map(({ cells }) => cells);
-  return below.length > 0 && isHeader(rows[table]!.cells, below, named) ? table : 0;
 }

@@ -1,5 +1,6 @@
 /** Chooses the columns of CSV that have dates and numbers in the spelling that the user has named, such as `31.12.2024` and `1.234,50`. */
-import type { Spelling, TableColumn, TableOptions } from '../contract.ts';
+import type { TableColumn, TableOptions } from '../contract.ts';
+import { numberPattern } from './number-spellings.ts';
 import { exampleIn, looksLikeDate } from './other-spellings.ts';
 
 const DATES = /^(date|timestamp)/i;
@@ -7,6 +8,8 @@ const FRACTIONS = /^(decimal|numeric|double|float|real)/i;
 const WHOLE = /^(u?(tiny|small|big|huge)?int)/i;
 /** Codes of `strptime` for a time of day. */
 const CLOCK = /%-?[HIMSTXc]/;
+
+const isNumberType = (type: string): boolean => FRACTIONS.test(type) || WHOLE.test(type);
 
 /** A column gets the spelling if its given type asks for it, or if its first value that is no ordinary date or number has it. */
 export function inGivenSpelling(column: TableColumn, options: TableOptions): TableColumn {
@@ -20,20 +23,15 @@ export function inGivenSpelling(column: TableColumn, options: TableOptions): Tab
     const type = given ?? (isDate ? (CLOCK.test(dateFormat) ? 'TIMESTAMP' : 'DATE') : '');
     if (DATES.test(type)) return { name, type, written: { dateFormat } };
   }
-  if (options.decimal === undefined && thousands === undefined) return column;
+  if (options.decimal === undefined && thousands === undefined)
+    return column.alsoWritten && given && isNumberType(given) ? { name, type: given, written: column.alsoWritten } : column;
   const written = { decimal: options.decimal ?? (thousands === '.' ? ',' : '.'), thousands: thousands ?? '' };
   // 1.234 looks like an ordinary number.
   const hasPoints = written.decimal === ',' && FRACTIONS.test(column.also ?? column.type);
   if (hasPoints && thousands !== '.' && given === undefined && column.type !== 'VARCHAR')
     return { name, type: 'VARCHAR', because: 'its points, which are neither the decimal separator nor that of thousands' };
   // Digits alone are text only if they are a code.
-  const isSpelled = /\d\D\d/.test(example) && new RegExp(`^${numberPattern(written, 'DOUBLE')}$`).test(example);
+  const isSpelled = /\d\D\d/.test(example) && new RegExp(`^${numberPattern(written)}$`).test(example);
   const type = given ?? ((hasPoints && thousands === '.') || isSpelled ? 'DOUBLE' : '');
-  return FRACTIONS.test(type) || WHOLE.test(type) ? { name, type, written } : column;
-}
-
-/** A regular expression for all numbers of a type in this spelling. `007` is none. */
-export function numberPattern({ decimal, thousands }: Extract<Spelling, { decimal: string }>, type: string): string {
-  const whole = `(0|[1-9][0-9]*${thousands === '' ? '' : `|[1-9][0-9]{0,2}([${thousands}][0-9]{3})+`})`;
-  return `[-+]?${whole}([${decimal}]${WHOLE.test(type) ? '0' : '[0-9]'}+)?`;
+  return isNumberType(type) ? { name, type, written } : column;
 }

@@ -1,6 +1,8 @@
 /**
  * Tells whether the first row of a table names its columns. It does only with evidence: otherwise the first row of a list would be lost.
  */
+import { isSpelledNumber } from './number-spellings.ts';
+import { looksLikeDate } from './other-spellings.ts';
 import { BOOLEAN, kindsOf } from './value-kinds.ts';
 
 /** Words that name a column, in the languages in which people often write headers. As a value they are rare. */
@@ -33,23 +35,37 @@ const VALUES_MIN = 10;
 export function isHeader(first: readonly string[], below: readonly (readonly string[])[], named: ReadonlySet<string>): boolean {
   const cells = first.map((cell) => cell.trim());
   if (cells.some((cell) => named.has(cell.toLowerCase()))) return true;
-  const columns = cells.map((name, i) => ({ name, values: below.flatMap((row) => (row[i] ? [row[i]] : [])) }));
-  const isText = (cell: string): boolean => cell !== '' && !isTyped(cell) && !MISSING.test(cell);
   // Years are the only numbers that name columns.
   if (cells.some((cell) => isTyped(cell) && !YEAR.test(cell))) return false;
-  // A12 above a single 13 may be a value too.
-  const isName = (cell: string, values: readonly string[]): boolean => isText(cell) && (!/\d/.test(cell) || values.length >= VALUES_MIN);
-  const known = (values: readonly string[]): string[] => values.filter((value) => !MISSING.test(value.trim()));
-  if (columns.some(({ name, values }) => isName(name, values) && known(values).length > 0 && known(values).every(isTyped))) return true;
+  if (namesTypedValues(first, below)) return true;
   if (cells.some((cell) => WORDS.has(cell.toLowerCase()))) return true;
   if (cells.includes('')) return false;
-  return columns.some(
+  return columnsOf(first, below).some(
     ({ name, values }) =>
       isText(name) &&
       ((NAME_OF_PROGRAMS.test(name) && !values.some((value) => NAME_OF_PROGRAMS.test(value))) ||
         (values.length >= VALUES_MIN && (allHave(/\d/, name, values) || allHave(/@/, name, values) || repeat(name, values)))),
   );
 }
+
+/** Whether some text of the row is above numbers or dates. */
+export function namesTypedValues(first: readonly string[], below: readonly (readonly string[])[]): boolean {
+  return columnsOf(first, below).some(({ name, values }) => {
+    const known = values.filter((value) => !MISSING.test(value.trim()));
+    // A12 above a single 13 may be a value too.
+    return isText(name) && (!/\d/.test(name) || values.length >= VALUES_MIN) && known.length > 0 && known.every(isValue);
+  });
+}
+
+const columnsOf = (first: readonly string[], below: readonly (readonly string[])[]): { name: string; values: string[] }[] =>
+  first.map((name, i) => ({ name: name.trim(), values: below.flatMap((row) => (row[i] ? [row[i]] : [])) }));
+
+export const isColumnName = (cell: string): boolean => WORDS.has(cell.toLowerCase()) || NAME_OF_PROGRAMS.test(cell);
+
+/** A number, date or boolean, also in a regional spelling. */
+export const isValue = (cell: string): boolean => isTyped(cell) || isSpelledNumber(cell) || looksLikeDate(cell.trim());
+
+const isText = (cell: string): boolean => cell !== '' && !isValue(cell) && !MISSING.test(cell);
 
 /** `t` and `no` are rather text. */
 function isTyped(cell: string): boolean {

@@ -2,6 +2,8 @@
  * Columns of dates and numbers that are text, because their values are written in another way than SQL does, or because of a word among them. Compared as they are, they would give wrong answers
  * without an error. So people are told how to make dates and numbers of them.
  */
+import type { TableColumn } from '../contract.ts';
+import { sqlName } from './sql-name.ts';
 
 const DAY = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4}|\d\d)(?:([ T]+)(\d{1,2}:\d\d)(:\d\d)?( ?[ap]m)?)?$/i;
 const NAMED_MONTHS: readonly [RegExp, format: string][] = [
@@ -14,7 +16,7 @@ const MONTHS = ['January', 'February', 'March', 'April', 'May', 'June', 'July', 
 
 interface Meaning {
   is: string;
-  /** In SQL, with `x` for the column. Several if nobody can tell. */
+  /** In SQL, with `?` for the column. Several if nobody can tell. */
   write: string[];
 }
 
@@ -27,36 +29,49 @@ const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?
  */
 export function spellingNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
   const value = exampleIn(because);
-  const meaning = dateIn(value) ?? numberIn(value) ?? (before && NO_VALUE.test(value) ? wordAmong(before) : undefined);
+  const meaning = dateIn(value) ?? numberIn(value) ?? (before && NO_VALUE.test(value) ? wordAmong(because, before) : undefined);
   if (!meaning) return undefined;
-  const name = /^[a-z_][a-z0-9_]*$/i.test(column) ? column : `"${column.replaceAll('"', '""')}"`;
-  const ways = meaning.write.map((way) => way.replace('x', name));
-  return `${column}: text, because ${because} ${meaning.is}; to compare it, write ${ways.join(' or ')}`;
+  return `${column}: text, because ${because} ${meaning.is}; to compare it, write ${waysOf(column, meaning)}`;
 }
 
+/** Why a query cannot calculate with a column of text, and what it can do. */
+export function textNote({ name, because = '' }: TableColumn, wanted: 'DOUBLE' | 'TIMESTAMP'): string {
+  const value = exampleIn(because);
+  const meaning = dateIn(value) ?? numberIn(value);
+  const cause = `${name} is text because of ${because}`;
+  if (meaning) return `${cause}, which ${meaning.is}; write ${waysOf(name, meaning)}`;
+  return NO_VALUE.test(value) ? `${cause}; to read it as null, write ${waysOf(name, wordAmong(because, wanted))}` : cause;
+}
+
+const waysOf = (column: string, { write }: Meaning): string => write.map((way) => way.replace('?', () => sqlName(column))).join(' or ');
+
 /** @param because a value in quotes, and where it is */
-export function exampleIn(because: string): string {
+export const exampleIn = (because: string): string => valueIn(because).trim();
+
+function valueIn(because: string): string {
   const [quoted] = /^"(?:[^"\\]|\\.)*"/s.exec(because) ?? [];
-  return quoted === undefined ? '' : (JSON.parse(quoted) as string).trim();
+  return quoted === undefined ? '' : (JSON.parse(quoted) as string);
 }
 
 export const looksLikeDate = (value: string): boolean => dateIn(value) !== undefined;
 
-const wordAmong = (type: 'DOUBLE' | 'TIMESTAMP'): Meaning => ({
+/** Not `try_cast`, which would also drop numbers in another spelling without a word. */
+const wordAmong = (because: string, type: 'DOUBLE' | 'TIMESTAMP'): Meaning => ({
   is: `is none of the ${type === 'DOUBLE' ? 'numbers' : 'dates'} above it`,
-  write: [`try_cast(x as ${type.toLowerCase()})`],
+  write: [`nullif(?, '${valueIn(because)}')::${type.toLowerCase()}`],
 });
 
 function dateIn(value: string): Meaning | undefined {
   const named = NAMED_MONTHS.find(([pattern]) => pattern.test(value));
-  if (named && MONTHS.some((month) => value.toLowerCase().includes(month.slice(0, 3).toLowerCase())))
-    return { is: 'is a date with a name in it', write: [`strptime(x, '${value.replace(...named)}')`] };
+  const word = /[a-z]+/.exec(value.toLowerCase())?.[0];
+  if (named && MONTHS.some((month) => [month, month.slice(0, 3)].some((name) => name.toLowerCase() === word)))
+    return { is: 'is a date with a name in it', write: [`strptime(?, '${value.replace(...named)}')`] };
   const [, first, mark, second, year, gap = '', clock, seconds, half] = DAY.exec(value) ?? [];
   // With points and two digits, it can be a version.
   if (!first || !second || !year || (year.length === 2 && mark !== '/')) return undefined;
   const [a, b] = [Number(first), Number(second)];
   const time = clock ? `${gap}${half ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${half ? half.replace(/[ap]m/i, '%p') : ''}` : '';
-  const way = (...parts: string[]): string => `strptime(x, '${[...parts, year.length === 2 ? '%y' : '%Y'].join(mark)}${time}')`;
+  const way = (...parts: string[]): string => `strptime(?, '${[...parts, year.length === 2 ? '%y' : '%Y'].join(mark)}${time}')`;
   const [dayFirst, monthFirst] = [way('%d', '%m'), way('%m', '%d')];
   const [canBeDay, canBeMonth] = [isDay(a, b), isDay(b, a)];
   if (canBeDay && canBeMonth && a !== b)
@@ -68,8 +83,10 @@ function dateIn(value: string): Meaning | undefined {
 
 const isDay = (day: number, month: number): boolean => day >= 1 && day <= 31 && month >= 1 && month <= 12;
 
-const COMMA = "replace(x, ',', '.')::double";
-const NO_COMMAS = "replace(x, ',', '')::double";
+const COMMA = "replace(?, ',', '.')::double";
+const NO_COMMAS = "replace(?, ',', '')::double";
+/** It removes only separators before three digits, so that a stray 1.5 does not become 15. */
+const GROUPS_AND_COMMA = "replace(regexp_replace(?, '[^0-9,+-]([0-9]{3})', '\\1', 'g'), ',', '.')::double";
 
 function numberIn(value: string): Meaning | undefined {
   const number = value.replace(/^[-+]/, '');
@@ -77,7 +94,6 @@ function numberIn(value: string): Meaning | undefined {
     return { is: `can be ${number.replace(',', '.')} or ${number.replace(',', '')}`, write: [COMMA, NO_COMMAS] };
   if (/^\d+,\d+$/.test(number)) return { is: 'has a decimal comma', write: [COMMA] };
   if (/^\d{1,3}(,\d{3})+(\.\d+)?$/.test(number)) return { is: 'has commas between thousands', write: [NO_COMMAS] };
-  if (/^\d{1,3}([.'\s]\d{3})+,\d+$/.test(number))
-    return { is: 'has a decimal comma', write: ["replace(regexp_replace(x, '[^0-9,-]', '', 'g'), ',', '.')::double"] };
+  if (/^\d{1,3}([.'\s]\d{3})+,\d+$/.test(number)) return { is: 'has a decimal comma', write: [GROUPS_AND_COMMA] };
   return undefined;
 }

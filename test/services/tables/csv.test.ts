@@ -61,6 +61,25 @@ describe('the table', () => {
       expect((await readingOf([title + table])).columns.map(({ name }) => name)).toEqual(['id', 'city', 'n']);
   });
 
+  const BOOKINGS = 'Buchungstag;Gegenkonto;Zweck;Umsatz\n01.02.2026;Stadtwerke;Strom;-1.234,50\n02.02.2026;Verlag;Honorar;80,00\n';
+  test.each([
+    ['a title with a comma', 'Sales, March 2026\nid,city,n\n1,Ulm,2\n2,Bonn,3\n', 'id city n'],
+    ['such a title, and has only text', 'Staff, all sites\nname,city,phone\nAnn,Ulm,none\n', 'name city phone'],
+    ['the lines about an account', `Konto:;DE02 1203\nZeitraum:;Februar\nSaldo:;1.000,00 EUR\n\n${BOOKINGS}`, 'Buchungstag'],
+    ['more such lines than it has rows', `Name;Ann Lee\nVon;01.02.2026\nBis;28.02.2026\nSaldo;5,00\nArt;Giro\n${BOOKINGS}`, 'Buchungstag'],
+    ['such lines as a spreadsheet saves them', `Umsätze;;;\nKonto;DE02 1203;;\nSaldo;5,00;EUR;\n;;;\n${BOOKINGS}`, 'Buchungstag'],
+  ])('begins below %s, and says so', async (_, text, names) => {
+    const { columns, notes } = await readingOf([text]);
+    expect(columns.map(({ name }) => name).join(' ')).toMatch(new RegExp(`^${names}`));
+    expect(notes![0]).toBe('what stands above the table in /in/0 is left out');
+  });
+
+  test.each([
+    ['a header that lacks a name', 'name,city\nAnn,Ulm,customer\nBob,Bonn,7\nEve,Rome,8\n'],
+    ['a small table above a wider one', 'Filiale,Umsatz\nNord,5\nOst,7\n\nid,city,n\n1,Ulm,2\n2,Bonn,3\n3,Rome,4\n'],
+    ['a short first row', '7,Ann\nBob,Ulm,none given\n8,Bonn,3\n9,Rome,4\n'],
+  ])('does not take %s for a title', (_, text) => expect(readingOf([text])).rejects.toThrow(/row 1: it has 2 cells/));
+
   test('has one column for each name, in all files', async () => {
     expect(await columnsOf(['id,City\n1,Ulm\n', 'city;zip;id\nBonn;07;2.5\n'])).toEqual([
       'id DECIMAL(18,1)',
@@ -131,7 +150,11 @@ describe('a column', () => {
     ['days that are none', ['2023-02-29', '2024-01-01'], 'VARCHAR'],
     ['moments with a zone', ['2024-02-29T10:00:00Z', '2024-02-29T10:00:00+02:00'], 'VARCHAR', 'TIMESTAMP WITH TIME ZONE'],
     ['True and False', ['True', 'False'], 'VARCHAR', 'BOOLEAN'],
-    ['decimal commas', ['1,5', '2,25'], 'VARCHAR'],
+    ['decimal commas', ['1,5', '2,25'], 'VARCHAR', 'DECIMAL(18,2)'],
+    ['commas between thousands', ['12.5', '1,234.25'], 'VARCHAR', 'DECIMAL(18,2)'],
+    ['commas that can mean both', ['1,234', '5'], 'VARCHAR'],
+    ['decimal commas and points', ['1,5', '2.5'], 'VARCHAR'],
+    ['lists of numbers', ['1,5', '1,2,3'], 'VARCHAR'],
     ['equal width', [' 5', '15'], 'VARCHAR', 'HUGEINT'],
     ['minus zero', ['-0', '1'], 'VARCHAR', 'HUGEINT'],
   ])('of %s', async (_, values, type, also) => {

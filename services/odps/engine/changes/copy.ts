@@ -82,7 +82,8 @@ export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'
   const exact = givenColumns(stored, insert, names).flatMap(({ type }, i) => {
     // Text goes into columns of text as it is written, even if it looks like numbers.
     if (type === 'VARCHAR') return [[names[i]!, 'text']];
-    const { written, type: found } = file!.columns[i]!;
+    const { written, alsoWritten, also, type: found } = file!.columns[i]!;
+    if (alsoWritten) return [[names[i]!, also!.startsWith('DECIMAL(38') ? also! : 'decimal(38,18)']];
     return written && found === 'DOUBLE' && type !== 'DOUBLE' ? [[names[i]!, 'decimal(38,18)']] : [];
   });
   const types = { ...Object.fromEntries(exact), ...reading.options?.types };

@@ -219,6 +219,12 @@ describe('a column of text', () => {
     expect(await textOf('select count(distinct v) from input', { input: input() })).toBe('4\n');
   });
 
+  test('with decimal commas is summed and sorted', async () => {
+    const input = () => files('csv', 'id;v\n1;999,5\n2;1.234,25\n');
+    expect(await textOf('select sum(v) from input', { input: input() })).toBe('2233.75\n');
+    expect(await textOf('select v from input order by v desc limit 1', { input: input() })).toBe('1.234,25\n');
+  });
+
   test('finds a long id among other numbers', async () => {
     const input = csv('1234567890123456789', '1234567890123456788', '1.5');
     expect(await textOf('select id from input where v = 1234567890123456789', { input })).toBe('0\n');
@@ -226,7 +232,7 @@ describe('a column of text', () => {
 
   test('is named with the value that makes it so, if the query fails because of it', async () => {
     await expect(runSql('select sum(v) from input', { input: csv('5', 'N/A') })).rejects.toThrow(
-      /the SQL does not fit the input: .*sum\(VARCHAR\).*\nv is text because of "N\/A" in \/in\/0\.csv, row 3/s,
+      /the SQL does not fit the input: v is text because of "N\/A" in \/in\/0\.csv, row 3; .*nullif\(v, 'N\/A'\)::double\n.*sum\(VARCHAR\).*$/,
     );
   });
 });

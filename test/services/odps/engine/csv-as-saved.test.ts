@@ -1,6 +1,9 @@
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { DuckDBInstance } from '@duckdb/node-api';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
+import { seededRandom } from '../../../../services/base/random.ts';
+import { sqlName } from '../../../../services/tables/core/sql-name.ts';
 import { askIn, type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
 
 let odps: EngineUnderTest;
@@ -139,4 +142,139 @@ test('copy takes the same options, and leaves text as it is written', async () =
     'null|null|122881',
     'null|null|1.5',
   ]);
+});
+
+describe('regional numbers', () => {
+  test.each(['de-DE', 'fr-FR', 'pl-PL', 'de-CH', 'en-US'])(
+    'of %s give the results of plain numbers, and come back as written',
+    async (locale) => {
+      const random = seededRandom(locale.charCodeAt(3));
+      const amounts = Array.from({ length: 200 }, () => Math.round((random.next() - 0.3) * 10 ** (2 + random.next() * 9)) / 100 || 1);
+      const spelled = amounts.map((amount) => amount.toLocaleString(locale, { minimumFractionDigits: 2 }));
+      const fileOf = (values: string[]) => saved(`id;amount\n${values.map((value, i) => `${i};${value}\n`).join('')}`);
+      const [plain, regional] = [await fileOf(amounts.map((amount) => amount.toFixed(2))), await fileOf(spelled)];
+      for (const query of [
+        'select sum(amount), min(amount), count(*) filter (amount > 1000) from ?',
+        'select id from ? order by amount desc, id',
+        'select id, rank() over (order by amount) from ? order by id',
+      ])
+        expect((await ask(query.replace('?', regional))).rows).toEqual((await ask(query.replace('?', plain))).rows);
+      expect((await ask(`select amount from ${regional} order by id`)).rows).toEqual(spelled);
+      expect((await ask(`select max(amount) from ${regional}`)).rows).toEqual([spelled[amounts.indexOf(Math.max(...amounts))]]);
+    },
+  );
+
+  const STOCK = 'amount;weight;pieces;size\n1.234,5;1,250;1.000;1.5\n5;2,500;2.500;1.50\n1.000;3;7;2\n';
+
+  test('show what the ambiguous commas of another column mean', async () => {
+    expect((await ask(`select sum(amount), sum(weight) from ${await saved(STOCK)}`)).rows).toEqual(['2239.5|6.750']);
+    expect((await ask(`select amount, pieces from ${await saved(STOCK)}`)).rows).toEqual(['1.234,5|1.000', '5|2.500', '1.000|7']);
+  });
+
+  test('can still be converted by the query', async () => {
+    expect((await ask(`select max(replace(weight, ',', '.')), sum(size) from ${await saved(STOCK)}`)).rows).toEqual(['3|5']);
+  });
+
+  test('are not guessed where files are written in different ways', async () => {
+    await expect(ask(`select sum(n) from ${await saved('id;n\n1;1,5\n', 'id,n\n2,1.250\n')}`)).rejects.toThrow(
+      /n is text because of "1,5"/,
+    );
+  });
+
+  test('are read by copy, and for a given type', async () => {
+    const path = await saved('id;amount\n1;1.234,50\n2;7\n');
+    await ask('create table booked (id int, amount decimal(9, 2))');
+    await ask(`copy booked from ${path}`);
+    expect((await ask('select sum(amount) from booked')).rows).toEqual(['1241.50']);
+    expect((await ask(`select amount from read_csv(${path}, types = {'amount': 'double'})`)).rows).toEqual(['1234.5', '7']);
+  });
+});
+
+describe('each piece of advice can be run', () => {
+  const NAMES = ['amount', 'order', 'net $& "price"'];
+  const adviceIn = (text: string): string[] => /write (.*?)(\. No function|$)/m.exec(text)![1]!.split(' or ');
+
+  test.each<[string[], string[]]>([
+    [['1.5', '1.50'], ['1.5 1.5']],
+    [['1234567890123456789', '1.5'], ['1234567890123456789.000000000 1.500000000']],
+    [['2026-01-15T10:00:00'], ['2026-01-15 10:00:00']],
+    [['2026-01-15T10:00:00+02:00'], ['2026-01-15 08:00:00+00']],
+    [['01/02/2026'], ['2026-02-01 00:00:00', '2026-01-02 00:00:00']],
+    [['15.01.2026 9:30 PM'], ['2026-01-15 21:30:00']],
+    [['1/15/26 09:30:05'], ['2026-01-15 09:30:05']],
+    [['15-Jan-2026'], ['2026-01-15 00:00:00']],
+    [['15 January 2026'], ['2026-01-15 00:00:00']],
+    [['Jan 15, 2026'], ['2026-01-15 00:00:00']],
+    [['January 15, 2026'], ['2026-01-15 00:00:00']],
+    [['1,234'], ['1.234', '1234.0']],
+    [['1,5', '2.5'], ['1.5 2.5']],
+    [['1,234,567.5', '1e3'], ['1234567.5 1000.0']],
+    [['-1.234.567,5', '2.5', '1 000,25'], ['-1234567.5 2.5 1000.25']],
+    [['5', 'N/A '], ['5.0 null']],
+    [['2026-01-15', '?'], ['2026-01-15 00:00:00 null']],
+  ])('for %j', async (values, results) => {
+    for (const name of NAMES) {
+      const path = await saved(`id\t"${name.replaceAll('"', '""')}"\n${values.map((value, i) => `${i}\t${value}\n`).join('')}`);
+      const run = async (way: string) => (await ask(`select (${way})::text from ${path} order by id`)).rows.join(' ');
+      expect(await Promise.all(adviceIn((await ask(`from ${path}`)).notes).map(run))).toEqual(results);
+    }
+  });
+
+  test('for points that may separate thousands', async () => {
+    const path = await saved('price;pieces\n1,5;1.000\n2;2.500\n');
+    const note = (await ask(`from ${path}`)).notes.split('\n').find((each) => each.startsWith('pieces'))!;
+    await expect(ask(`select sum(pieces) from ${path}`)).rejects.toThrow(/pieces is text because of its points/);
+    const sums = await Promise.all(adviceIn(note).map((way) => ask(`select sum(${way}) from ${path}`)));
+    expect(sums.map(({ rows }) => rows)).toEqual([['3500'], ['3.5']]);
+  });
+
+  test.each([
+    ['id;pieces\n1;1.000\n', ['1|1000']],
+    ['Anna\nPaul\n', ['Paul']],
+  ])('with the options for %j', async (content, rows) => {
+    const path = await saved(content);
+    const [way] = adviceIn((await ask(`from ${path}`)).notes);
+    expect((await ask(`from ${way!.replace("'…'", path)}`)).rows).toEqual(rows);
+  });
+
+  test.each([
+    ['5', 'n/a', '5'],
+    ['5', '1,234', '6.234'],
+  ])('in the error of a sum over %s and %s, which begins with its cause', async (first, second, sum) => {
+    const path = await saved(`city;amount\nUlm;${first}\nUlm;${second}\n`);
+    const { reason, details } = await ask(`select city, sum(amount) from ${path} group by city`).catch((error) => error);
+    expect([reason, details.hint]).toEqual([expect.stringMatching(`^amount is text because of "${second}"`), undefined]);
+    expect((await ask(`select sum(${adviceIn(reason)[0]}) from ${path}`)).rows).toEqual([sum]);
+  });
+
+  test('whatever keyword names the column', async () => {
+    const duckDb = await DuckDBInstance.create();
+    const keywords = (await (await duckDb.connect()).runAndReadAll('select keyword_name from duckdb_keywords()')).getRows().map(String);
+    duckDb.closeSync();
+    const row = keywords.map((name) => `1 as "${name}"`).join(', ');
+    expect(
+      (await ask(`select list_sum([${keywords.map((name) => `${sqlName(name)}::int`).join(', ')}]) from (select ${row})`)).rows,
+    ).toEqual([`${keywords.length}`]);
+  });
+});
+
+test('another type error lists only a few functions', async () => {
+  const { details } = await ask('select 1 + [2]').catch((error) => error);
+  expect(details.hint).toMatch(/^Candidate functions:.{1,200}…$/);
+});
+
+test('a row of only separators is a blank line, unlike one of empty texts in quotes', async () => {
+  expect(await ask(`select count(*) from ${await saved('id;city\r\n;\r\n1;Ulm\r\n ; \r\n"";""\r\n;;;\r\n;')}`)).toEqual({
+    rows: ['2'],
+    notes: expect.stringMatching(/^rows of only separators in .* are left out/),
+  });
+});
+
+test('a column that gets another name is named in a note', async () => {
+  await odps.pangu.writeFile('/users.jsonl', '{"userId": 1, "userID": 2}\n');
+  for (const path of [await saved('userId,userID\n1,2\n'), "'pangu://test/users.jsonl'"])
+    expect(await ask(`select userID_1 from ${path}`)).toEqual({
+      rows: ['2'],
+      notes: expect.stringMatching(/^userID has become userID_1: /),
+    });
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { askIn, type EngineUnderTest, startEngine } from './engine-under-test.ts';
+import { askIn, type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
 
 let odps: EngineUnderTest;
 let shared: string;
@@ -24,6 +24,16 @@ async function parquetOf(query: string): Promise<Buffer> {
   connection.closeSync();
   return readFile(`${shared}/made.parquet`);
 }
+
+test('a column of Parquet that gets another name is named in a note', async () => {
+  // DuckDB would not write two such names.
+  const file = (await parquetOf('select 1 as userId, 2 as userIX, 3 as userId_7')).toString('latin1').replaceAll('userIX', 'userID');
+  await odps.pangu.writeFile('/users.parquet', Buffer.from(file, 'latin1'));
+  const session = await odps.engine.open(ROOT);
+  const { notes } = await (await session.prepare("from 'pangu://test/users.parquet'")).run([], new AbortController().signal);
+  await session.close();
+  expect(notes).toEqual([expect.stringMatching(/^userID has become userID_1: /)]);
+});
 
 test('an inserted value does not depend on the values of other rows', async () => {
   await odps.ask('create table mixed (id bigint, exact decimal(38, 3), text text, large double)');

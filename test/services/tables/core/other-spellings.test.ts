@@ -11,7 +11,7 @@ test.each([
   ['15 Jan 2024', 'is a date with a name in it', "strptime(x, '%d %b %Y')"],
   ['January 15, 2024', 'is a date with a name in it', "strptime(x, '%B %d, %Y')"],
   ['1,5', 'has a decimal comma', "replace(x, ',', '.')::double"],
-  ['-1.234,5', 'has a decimal comma', "replace(regexp_replace(x, '[^0-9,-]', '', 'g'), ',', '.')::double"],
+  ['-1.234,5', 'has a decimal comma', "replace(regexp_replace(x, '[^0-9,+-]([0-9]{3})', '\\1', 'g'), ',', '.')::double"],
   ['1,234', 'can be 1.234 or 1234', "replace(x, ',', '.')::double or replace(x, ',', '')::double"],
   ['1,234,567.8', 'has commas between thousands', "replace(x, ',', '')::double"],
 ])('%s: people are told what it can mean, and how to compare it', (value, is, write) => {
@@ -20,9 +20,9 @@ test.each([
 
 test('a word among numbers or dates is told, but not one among texts', () => {
   expect(spellingNote('id', '"Total" in /a.csv, row 6', 'DOUBLE')).toMatch(
-    /is none of the numbers above it; to compare it, write try_cast\(id as double\)$/,
+    /is none of the numbers above it; to compare it, write nullif\(id, 'Total'\)::double$/,
   );
-  expect(spellingNote('id', '"#N/A" in /a.csv, row 6', 'TIMESTAMP')).toMatch(/try_cast\(id as timestamp\)$/);
+  expect(spellingNote('id', '"#N/A" in /a.csv, row 6', 'TIMESTAMP')).toMatch(/nullif\(id, '#N\/A'\)::timestamp$/);
   expect([noteOn('n/a'), spellingNote('id', '"A3" in /a.csv, row 6', 'DOUBLE')]).toEqual([undefined, undefined]);
 });
 
@@ -30,6 +30,9 @@ test('a column is named as in SQL', () => {
   expect(noteOn('1,5', 'net "price"')).toMatch(/write replace\("net ""price""", /);
 });
 
-test.each(['Paris', '1.2.24', '10.0.0.1', '40/13/2024', '15 Oak 2024', '1,2,3', '12 Main St'])('%s is just text', (value) => {
-  expect(noteOn(value)).toBeUndefined();
-});
+test.each(['Paris', '1.2.24', '10.0.0.1', '40/13/2024', '15 Oak 2024', '15 Januar 2024', '1,2,3', '12 Main St'])(
+  '%s is just text',
+  (value) => {
+    expect(noteOn(value)).toBeUndefined();
+  },
+);

@@ -1,0 +1,90 @@
+/** Decides the type of each column of a CSV table, and what people must be told about it. */
+import type { TableColumn, TableOptions } from '../contract.ts';
+import type { ColumnKinds } from './column-kinds.ts';
+import { inGivenSpelling } from './given-spelling.ts';
+import { exampleIn, spellingNote } from './other-spellings.ts';
+import { sqlName } from './sql-name.ts';
+
+export interface FoundColumn {
+  name: string;
+  kinds: ColumnKinds;
+}
+
+/** @param delimiters of all files. Files that differ in them may also differ in how they write numbers */
+export function csvColumns(
+  found: readonly FoundColumn[],
+  delimiters: ReadonlySet<string>,
+  options: TableOptions,
+): { columns: TableColumn[]; notes: string[] } {
+  const mayInfer = options.decimal === undefined && options.thousands === undefined && delimiters.size === 1;
+  const decimal = mayInfer ? sharedDecimalSeparator(found) : undefined;
+  const all = found.map(({ name, kinds }) => ({
+    kinds,
+    column: inGivenSpelling((mayInfer && spelledColumn(name, kinds, decimal)) || plainColumn(name, kinds), options),
+  }));
+  const converted = all.flatMap(({ column: { name, type, written } }) => (written ? [`${name} ${type}`] : []));
+  // There is nothing to say about types that the user has chosen.
+  const given = new Set(Object.keys(options.types ?? {}).map((name) => name.toLowerCase()));
+  const guessed = all.filter(({ column }) => !column.written && !given.has(column.name.toLowerCase()));
+  const list = (isMeant: (column: TableColumn, kinds: ColumnKinds) => unknown, text: (first: TableColumn) => string): string[] => {
+    const meant = guessed.flatMap(({ column, kinds }) => (kinds.values > 0 && isMeant(column, kinds) ? [column] : []));
+    return meant[0] ? [`${meant.map(({ name }) => name).join(', ')}: ${text(meant[0])}`] : [];
+  };
+  const notes = [
+    ...list(
+      ({ also = '', alsoWritten }) => !alsoWritten && /^(DOUBLE|DECIMAL)/.test(also),
+      (first) => `text, because numbers are written in several ways, such as 1.5 and 1.50; to compare them, write ${castOf(first)}`,
+    ),
+    ...list(
+      ({ also = '' }) => also.startsWith('TIMESTAMP'),
+      (first) => `text, because times are written in another way than 2024-12-31 23:59:59; to compare them, write ${castOf(first)}`,
+    ),
+    ...guessed.flatMap(({ column, kinds }) => noteOnText(column, kinds) ?? []),
+    ...list(
+      ({ type }, { spellings }) => mayInfer && delimiters.has(';') && type.startsWith('DECIMAL') && spellings.isAmbiguous,
+      () => 'read with a decimal point; if the points separate thousands, set "thousands": "." in "table"',
+    ),
+    ...(converted.length > 0 ? [`read in the given spelling: ${converted.join(', ')}`] : []),
+    ...list(
+      ({ type, isMixed }) => type === 'VARCHAR' && isMixed,
+      () => '5 and 5.0 are the same number, and both are read as 5',
+    ),
+  ];
+  return { columns: all.map(({ column }) => column), notes };
+}
+
+function plainColumn(name: string, kinds: ColumnKinds): TableColumn {
+  const { type, isMixed, example } = kinds;
+  return { name, ...type, ...(isMixed ? { isMixed } : {}), ...(type.type === 'VARCHAR' && example ? { because: example } : {}) };
+}
+
+/** That of all columns with unambiguous numbers in a regional spelling. */
+function sharedDecimalSeparator(found: readonly FoundColumn[]): string | undefined {
+  const numbers = found.flatMap(({ kinds }) => (kinds.isText ? (kinds.spellings.numbers() ?? []) : []));
+  const separators = new Set(numbers.flatMap(({ spelling, type }) => (type === 'BIGINT' ? [] : [spelling.decimal])));
+  return separators.size === 1 ? [...separators][0] : undefined;
+}
+
+/** Such a column stays text, so that its values come back as written. @returns undefined if its numbers have no regional spelling */
+function spelledColumn(name: string, { isText, example, spellings }: ColumnKinds, decimal: string | undefined): TableColumn | undefined {
+  // SQL would read 1.000 as one, which it hardly is in a table with decimal commas.
+  if (!isText && !(spellings.isAmbiguous && decimal === ',')) return undefined;
+  const numbers = spellings.numbers(decimal);
+  if (!numbers) return undefined;
+  if (!isText) return { name, type: 'VARCHAR', because: AMBIGUOUS_POINTS };
+  return { name, type: 'VARCHAR', also: numbers.type, alsoWritten: numbers.spelling, because: example };
+}
+
+const AMBIGUOUS_POINTS = 'its points, which can separate thousands or decimals in a table with decimal commas';
+
+function noteOnText({ name, because, alsoWritten }: TableColumn, { before }: ColumnKinds): string | undefined {
+  if (because === undefined) return undefined;
+  if (because === AMBIGUOUS_POINTS)
+    return `${name}: text, because of ${because}; to compare it, write replace(${sqlName(name)}, '.', '')::double or ${sqlName(name)}::double`;
+  if (!alsoWritten) return spellingNote(name, because, before);
+  const separator = alsoWritten.decimal === ',' ? 'comma' : 'point';
+  return `${name}: text such as "${exampleIn(because)}"; a query that calculates with it or sorts it gets numbers with a decimal ${separator}`;
+}
+
+const castOf = ({ name, also = '' }: TableColumn): string =>
+  `${sqlName(name)}::${also.toLowerCase().replace('timestamp with time zone', 'timestamptz')}`;

@@ -1,0 +1,95 @@
+/**
+ * Finds out whether all values of a column are numbers in one regional spelling, such as `1.234,50`. Every spelling is possible at first, and each value
+ * rules some out. `1,234` alone leaves two that mean different numbers, and then the column is ambiguous.
+ */
+import type { NumberSpelling } from '../contract.ts';
+import { DECIMAL, DECIMAL_DIGITS_MAX, decimalsOf, digitsOf, INTEGER } from './value-kinds.ts';
+
+const SPACES = [' ', '\u00a0', '\u202f'];
+/** Where several give the same numbers, the first one is taken. */
+const SPELLINGS: readonly NumberSpelling[] = [
+  ...['.', ...SPACES].map((thousands) => ({ decimal: ',', thousands })),
+  ...[',', "'", '’', ...SPACES].map((thousands) => ({ decimal: '.', thousands })),
+];
+const WIDE_DIGITS_MAX = 38;
+/** Digits and their separators. */
+const BYTES_MAX = 80;
+
+/** A regular expression for all numbers in a spelling. `007` is none. @param fraction for the digits after the decimal separator */
+export function numberPattern({ decimal, thousands }: NumberSpelling, fraction = '[0-9]+'): string {
+  const grouped = thousands === '' ? '' : `|[1-9][0-9]{0,2}(?:[${thousands}][0-9]{3})+`;
+  return `[-+]?(0|[1-9][0-9]*${grouped})(?:[${decimal}](${fraction}))?`;
+}
+
+const PATTERNS = SPELLINGS.map((spelling) => new RegExp(`^ *${numberPattern(spelling)} *$`));
+
+interface Candidate {
+  /** In `SPELLINGS`. */
+  index: number;
+  /** The most digits before and after the decimal separator. */
+  digits: number;
+  decimals: number;
+}
+
+export interface SpelledNumbers {
+  spelling: NumberSpelling;
+  /** In DuckDB. It holds every value exactly. */
+  type: string;
+}
+
+export class NumberSpellings {
+  #candidates: Candidate[] = SPELLINGS.map((_, index) => ({ index, digits: 0, decimals: 0 }));
+  /** Of plain integers, which fit every spelling. */
+  #digits = 0;
+
+  /** @param kinds of the value, see `kindsOf`. They spare most plain numbers the regular expressions */
+  add(kinds: number, bytes: Uint8Array, start: number, end: number): void {
+    if (this.#candidates.length === 0) return;
+    if ((kinds & INTEGER) !== 0) this.#digits = Math.max(this.#digits, digitsOf(kinds));
+    else if ((kinds & DECIMAL) !== 0 && SPELLINGS[this.#candidates[0]!.index]!.decimal === '.')
+      for (const each of this.#candidates) widen(each, digitsOf(kinds), decimalsOf(kinds));
+    else if (end - start > BYTES_MAX) this.#candidates = [];
+    else this.#addText(Buffer.from(bytes.subarray(start, end)).toString());
+  }
+
+  #addText(text: string): void {
+    this.#candidates = this.#candidates.filter((each) => {
+      const [, whole, fraction = ''] = PATTERNS[each.index]!.exec(text) ?? [];
+      if (whole !== undefined) widen(each, whole.replace(/\D/g, '').length, fraction.length);
+      return whole !== undefined;
+    });
+  }
+
+  merge(other: NumberSpellings): void {
+    this.#digits = Math.max(this.#digits, other.#digits);
+    this.#candidates = this.#candidates.filter((each) => {
+      const same = other.#candidates.find(({ index }) => index === each.index);
+      if (same) widen(each, same.digits, same.decimals);
+      return same !== undefined;
+    });
+  }
+
+  /** The values are other numbers with a decimal point than with a decimal comma. */
+  get isAmbiguous(): boolean {
+    const separators = new Set(this.#candidates.map(({ index }) => SPELLINGS[index]!.decimal));
+    return separators.size > 1 && this.#candidates.some(({ decimals }) => decimals > 0);
+  }
+
+  /** @param decimal the decimal separator of an ambiguous column, if other columns show it */
+  numbers(decimal?: string): SpelledNumbers | undefined {
+    const found = this.#candidates.find(({ index }) => !this.isAmbiguous || SPELLINGS[index]!.decimal === decimal);
+    if (!found) return undefined;
+    const digits = Math.max(this.#digits, found.digits) + found.decimals;
+    if (digits > WIDE_DIGITS_MAX) return undefined;
+    const width = digits > DECIMAL_DIGITS_MAX ? WIDE_DIGITS_MAX : DECIMAL_DIGITS_MAX;
+    const type = found.decimals === 0 && width === DECIMAL_DIGITS_MAX ? 'BIGINT' : `DECIMAL(${width},${found.decimals})`;
+    return { spelling: SPELLINGS[found.index]!, type };
+  }
+}
+
+function widen(candidate: Candidate, digits: number, decimals: number): void {
+  if (digits > candidate.digits) candidate.digits = digits;
+  if (decimals > candidate.decimals) candidate.decimals = decimals;
+}
+
+export const isSpelledNumber = (text: string): boolean => PATTERNS.some((pattern) => pattern.test(text));

@@ -1,0 +1,20 @@
+/** SQL ignores the case of names. So, as in DuckDB, a second `name` or `Name` becomes `Name_1`. */
+export function uniqueNames(written: readonly string[]): string[] {
+  const taken = new Set<string>();
+  return written.map((name) => {
+    let unique = name;
+    for (let n = 1; taken.has(unique.toLowerCase()); n++) unique = `${name}_${n}`;
+    taken.add(unique.toLowerCase());
+    return unique;
+  });
+}
+
+const SHOWN_MAX = 10;
+
+/** Without this note, a query that names the second column would get the first one in silence. */
+export function renamedNotes(written: readonly string[], names: readonly string[]): string[] {
+  const renamed = written.flatMap((name, i) => (name === names[i] ? [] : [`${name} has become ${names[i]}`]));
+  const more = renamed.length > SHOWN_MAX ? `, and ${renamed.length - SHOWN_MAX} more` : '';
+  const why = 'an earlier column has that name, and SQL ignores case';
+  return renamed.length > 0 ? [`${renamed.slice(0, SHOWN_MAX).join(', ')}${more}: ${why}`] : [];
+}
