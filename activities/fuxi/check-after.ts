@@ -6,6 +6,7 @@ import type { Job } from '../../services/fuxi/core/document.ts';
 import { isObject } from '../../services/fuxi/core/object-path.ts';
 import { describeEarlier } from '../../services/fuxi/core/run-fields.ts';
 import { isShared } from '../../services/fuxi/core/shared-path.ts';
+import type { FileFinder } from '../../services/fuxi/files-contract.ts';
 import { checkSubmitter } from './check-submitter.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
@@ -29,7 +30,8 @@ export function createCheckAfter(services: FuxiServices) {
 async function isThere({ pangu, sharedFiles, ossFiles }: FuxiServices, pattern: string): Promise<boolean> {
   try {
     const isHidden = hiddenFor(pattern);
-    const found = await (isObject(pattern) ? findObjects(ossFiles, pattern) : findFiles(isShared(pattern) ? sharedFiles : pangu, pattern));
+    const files: FileFinder = isShared(pattern) ? sharedFiles : pangu;
+    const found = await (isObject(pattern) ? findObjects(ossFiles, pattern) : findFiles(files, pattern));
     return found.some(({ path }) => !isHidden(path));
   } catch (error) {
     if (hasCode(error, 'ENOENT', 'ENOTDIR', 'NoSuchBucket')) return false;
