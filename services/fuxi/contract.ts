@@ -155,9 +155,9 @@ export type OneOutput =
   /**
    * One file per attempt at `attemptPath(directory, …)`: `partitions` sorted runs and an index. It has one replica, on the attempt's node, and is not synced
    * to disk. Only a `hash` shuffle has more than one partition. With `one-to-one` the run is not sorted. `asIs`: the records become lines of files, and the
-   * program's `combine` is not used.
+   * program's `combine` is not used. `verbatim`: a command reads them `one-to-one`, so a line keeps a `\r` or a tab at its end.
    */
-  | { kind: 'shuffle'; directory: string; partitions: number; by?: Shuffle; asIs?: true }
+  | { kind: 'shuffle'; directory: string; partitions: number; by?: Shuffle; asIs?: true; verbatim?: true }
   /** One file per attempt at `attemptPath(directory, …)`, published when the job is done. `format`: of a table that SQL writes. @default lines */
   | { kind: 'files'; directory: string; format?: TableFormat };
 

@@ -1,8 +1,10 @@
 /**
  * The line format for commands: one record per line, `key\tvalue\n`. The key ends at the first tab. A line without a tab is a key with
  * an empty value. So keys that are given to a command may not contain a tab or newline, and values may not contain a newline.
+ *
+ * A `one-to-one` pipe does not group by key, so its lines are *verbatim*: a tab is added only before a value, and a key may contain tabs.
  */
-import { copyBytes } from './bytes.ts';
+import { copyBytes, countNewlines } from './bytes.ts';
 import type { Groups } from './groups.ts';
 import { allocate } from './memory.ts';
 
@@ -32,17 +34,20 @@ export function fitsLine(
 const BLOCK_BYTES = 256 * 1024;
 
 /**
- * Encodes a sorted sequence as lines. Each block is new memory, so the receiver may keep it.
+ * Encodes records as lines. Each block is new memory, so the receiver may keep it.
  * @throws whatever `refuse` throws for a record that can't be written as a line.
  */
-export function* encodeLines(groups: Groups, refuse: () => never): Generator<Uint8Array> {
+export function* encodeLines(groups: Groups, refuse: () => never, isVerbatim = false): Generator<Uint8Array> {
   let block = allocate(BLOCK_BYTES);
   let used = 0;
   while (groups.next()) {
     const { key, keyStart, keyEnd } = groups;
     while (groups.nextValue()) {
       const { value, valueStart, valueEnd } = groups;
-      if (!fitsLine(key, keyStart, keyEnd, value, valueStart, valueEnd)) refuse();
+      const fits = isVerbatim
+        ? countNewlines(key, keyStart, keyEnd) + countNewlines(value, valueStart, valueEnd) === 0
+        : fitsLine(key, keyStart, keyEnd, value, valueStart, valueEnd);
+      if (!fits) refuse();
       const room = keyEnd - keyStart + valueEnd - valueStart + 2;
       if (room > block.length - used) {
         if (used > 0) yield block.subarray(0, used);
@@ -50,7 +55,7 @@ export function* encodeLines(groups: Groups, refuse: () => never): Generator<Uin
         used = 0;
       }
       used = copyBytes(key, keyStart, keyEnd, block, used);
-      block[used++] = TAB;
+      if (!isVerbatim || valueEnd > valueStart) block[used++] = TAB;
       used = copyBytes(value, valueStart, valueEnd, block, used);
       block[used++] = NEWLINE;
     }

@@ -26,13 +26,21 @@ export function inputOf({ runId, job, planned }: PlannedRun, { name, input }: Ta
 /** All readers of a stage of a query read the same files. The plan of the query says which rows each of them takes. */
 const hasOneOutput = ({ program }: Task): boolean => 'operator' in program && program.operator === 'query';
 
-export function outputOf({ runId, planned }: PlannedRun, task: Task): TaskOutput {
+export function outputOf({ runId, job, planned }: PlannedRun, task: Task): TaskOutput {
   const outputs = outputsOf<OneDestination>(task.output).map((output, position): OneOutput => {
     const directory = outputDirectory(runId, task.name, position);
     if (output.kind === 'files') return { kind: 'files', directory, ...(output.format ? { format: output.format } : {}) };
     const by = output.by ?? 'hash';
     const partitions = by === 'hash' ? planned.tasks[output.to]!.instances : 1;
-    return { kind: 'shuffle', directory, partitions, by, ...(output.asIs ? { asIs: true } : {}) };
+    const isVerbatim = by === 'one-to-one' && 'command' in job.tasks[output.to]!.program;
+    return {
+      kind: 'shuffle',
+      directory,
+      partitions,
+      by,
+      ...(output.asIs ? { asIs: true } : {}),
+      ...(isVerbatim ? { verbatim: true } : {}),
+    };
   });
   return outputs.length > 1 && !hasOneOutput(task) ? { kind: 'several', outputs } : (outputs[0] ?? { kind: 'none' });
 }

@@ -110,7 +110,7 @@ async function openOne(
 ): Promise<AttemptOutput> {
   const file = await openAttemptFile(await services.pangu(), output, order, services.node);
   if (output.kind === 'files') return new FilesOutput(file);
-  if (output.by === 'one-to-one') return new OrderedOutput(file);
+  if (output.by === 'one-to-one') return new OrderedOutput(file, output.verbatim === true);
   return new ShuffleOutput({
     file,
     partitions: output.partitions,

@@ -11,6 +11,7 @@ import type { AttemptOutput } from './output.ts';
 import type { InputCounts } from './parts.ts';
 
 const NEWLINE = 0x0a;
+const RETURN = 0x0d;
 
 /**
  * Passes records on unchanged, except for line ends: `\r\n` becomes `\n`, and a missing `\n` at the end of a file is added, so that the last line does not
@@ -56,8 +57,8 @@ export async function* bytesOf(pieces: AsyncIterable<Piece>, counts: InputCounts
   }
 }
 
-/** `key\tvalue\n` for each record of a partition. */
-export function* groupsForCommand(cursor: Cursor, counts: InputCounts): Generator<Uint8Array> {
+/** A line for each record of a partition. See key-value-line.ts for `isVerbatim`. */
+export function* groupsForCommand(cursor: Cursor, counts: InputCounts, isVerbatim: boolean): Generator<Uint8Array> {
   const groups = new Groups(cursor);
   const refuse = (): never => {
     throw new FuxiError(
@@ -65,7 +66,7 @@ export function* groupsForCommand(cursor: Cursor, counts: InputCounts): Generato
       'a command cannot read a key with a tab or newline, or a value with a newline; use a module instead',
     );
   };
-  for (const block of encodeLines(groups, refuse)) {
+  for (const block of encodeLines(groups, refuse, isVerbatim)) {
     counts.recordsIn = groups.records;
     counts.bytesIn = groups.bytes;
     yield block;
@@ -76,9 +77,12 @@ export function* groupsForCommand(cursor: Cursor, counts: InputCounts): Generato
 export class CommandRecords {
   readonly #cutter = createCutter({ kind: 'lines' });
   readonly #output: AttemptOutput;
+  readonly #isVerbatim: boolean;
 
-  constructor(output: AttemptOutput) {
+  /** @param isVerbatim the records keep all bytes of their lines */
+  constructor(output: AttemptOutput, isVerbatim: boolean) {
     this.#output = output;
+    this.#isVerbatim = isVerbatim;
   }
 
   feed(bytes: Uint8Array): void {
@@ -94,8 +98,12 @@ export class CommandRecords {
   #cut(): void {
     const cutter = this.#cutter;
     while (cutter.next()) {
-      const { buffer, start, end } = cutter;
-      const keyEnd = keyEndOf(buffer, start, end);
+      const { buffer, start } = cutter;
+      // The cutter ends a line before its `\r`.
+      const end = this.#isVerbatim && buffer[cutter.end] === RETURN ? cutter.end + 1 : cutter.end;
+      const tab = keyEndOf(buffer, start, end);
+      // The reader adds no tab before an empty value, so that tab stays in the key.
+      const keyEnd = this.#isVerbatim && tab === end - 1 ? end : tab;
       this.#output.record(buffer, start, keyEnd, buffer, Math.min(keyEnd + 1, end), end);
     }
   }

@@ -6,6 +6,7 @@ import { bytesOf, CommandRecords, groupsForCommand, piecesForCommand } from './c
 import { programEnvironment } from './environment.ts';
 import type { AttemptOrder } from './messages.ts';
 import { FilesOutput } from './output-files.ts';
+import { OrderedOutput } from './output-ordered.ts';
 import { partsOf, together } from './output-several.ts';
 import type { InputCounts, OpenInput, PreparedProgram, RunnerServices } from './parts.ts';
 import { findCommand } from './program-files.ts';
@@ -16,16 +17,20 @@ export function prepareCommand(command: string[], order: AttemptOrder, services:
   // An image has no program directories, but their files were copied into the working directory.
   const places = order.image ? { ...services.places, package: services.workDirectory } : services.places;
   const found = findCommand(command, places);
+  const isOneToOne = order.input.kind === 'shuffle' && order.input.from.some(({ by }) => by === 'one-to-one');
   return {
     async run(input, output, counts) {
       const files = partsOf(output).filter((part) => part instanceof FilesOutput);
-      const others = partsOf(output).filter((part) => !(part instanceof FilesOutput));
+      const verbatim = partsOf(output).filter((part) => part instanceof OrderedOutput && part.isVerbatim);
+      const keyed = partsOf(output).filter((part) => !(part instanceof FilesOutput || verbatim.includes(part)));
       const call = async (input: CommandOptions['input'], more: Record<string, string> = {}): Promise<void> => {
-        const records = new CommandRecords(together(others));
+        const cutters = [verbatim, keyed]
+          .filter((parts) => parts.length > 0)
+          .map((parts) => new CommandRecords(together(parts), parts === verbatim));
         const onOutput = (bytes: Buffer): Promise<void> | void => {
           // Published output is exactly what the command wrote.
           for (const file of files) file.raw(bytes);
-          if (others.length > 0) records.feed(bytes);
+          for (const records of cutters) records.feed(bytes);
           if (output.full) return output.drain();
         };
         const env = { ...programEnvironment(order, services), ...more };
@@ -40,9 +45,9 @@ export function prepareCommand(command: string[], order: AttemptOrder, services:
           starter,
           ...(fence ? { fence: { ...fence, tmpDirectory, image: order.image, network: order.network } } : {}),
         });
-        records.finish();
+        for (const records of cutters) records.finish();
       };
-      if (input.kind !== 'files' || input.format.kind !== 'file') return call(standardInput(input, counts));
+      if (input.kind !== 'files' || input.format.kind !== 'file') return call(standardInput(input, counts, isOneToOne));
       for await (const { path, pieces } of wholeFiles(input.pieces)) {
         counts.recordsIn++;
         await call(bytesOf(pieces, counts), { FEITIAN_INPUT_NAME: basename(path), FEITIAN_INPUT_PATH: path });
@@ -51,8 +56,8 @@ export function prepareCommand(command: string[], order: AttemptOrder, services:
   };
 }
 
-function standardInput(input: OpenInput, counts: InputCounts): CommandOptions['input'] {
+function standardInput(input: OpenInput, counts: InputCounts, isOneToOne: boolean): CommandOptions['input'] {
   if (input.kind === 'files') return piecesForCommand(input.pieces, input.format as RecordFormat, counts);
-  if (input.kind === 'shuffle') return groupsForCommand(input.cursor, counts);
+  if (input.kind === 'shuffle') return groupsForCommand(input.cursor, counts, isOneToOne);
   return undefined;
 }

@@ -45,7 +45,10 @@ export async function deliverResult(
     const [[rows] = []] = await runQuery(connection, `copy (select ${columns} from ${rowsToWrite}) to ${quoted(path)} (${written})`);
     if (part instanceof FilesOutput)
       await deliverBytes(path, Number(rows), part, written === PLAIN_LINES ? await columnsOf(connection, result) : undefined);
-    else await deliverPairs(path, part, to?.kind === 'shuffle' && to.asIs === true);
+    else {
+      const { asIs = false, verbatim = false } = to?.kind === 'shuffle' ? to : {};
+      await deliverPairs(path, part, { areLines: asIs, keepsTab: verbatim && (await columnsOf(connection, result)) > 1 });
+    }
   }
 }
 
@@ -91,14 +94,18 @@ async function deliverBytes(path: string, rows: number, output: FilesOutput, col
   }
 }
 
-/** `areLines`: the pairs become lines of files. */
 function countTabs(bytes: Uint8Array, end: number): number {
   let tabs = 0;
   for (let at = bytes.indexOf(TAB); at >= 0 && at < end; at = bytes.indexOf(TAB, at + 1)) tabs++;
   return tabs;
 }
 
-async function deliverPairs(path: string, output: AttemptOutput, areLines: boolean): Promise<void> {
+/** `areLines`: the pairs become lines of files. `keepsTab`: an empty value is still a column of its line, so the key gets the tab. */
+async function deliverPairs(
+  path: string,
+  output: AttemptOutput,
+  { areLines, keepsTab }: { areLines: boolean; keepsTab: boolean },
+): Promise<void> {
   const file = await open(path);
   try {
     let rest: Uint8Array = allocate(0);
@@ -112,7 +119,9 @@ async function deliverPairs(path: string, output: AttemptOutput, areLines: boole
       const done = readPairs(filled, (bytes, keyStart, keyEnd, valueStart, valueEnd) => {
         if (areLines && (countNewlines(bytes, keyStart, keyEnd) > 0 || countNewlines(bytes, valueStart, valueEnd) > 0))
           throw new FuxiError('InvalidJob', `${HAS_NEWLINE}; replace it in the query`);
-        output.record(bytes, keyStart, keyEnd, bytes, valueStart, valueEnd);
+        if (!keepsTab || valueEnd > valueStart) return output.record(bytes, keyStart, keyEnd, bytes, valueStart, valueEnd);
+        const key = Buffer.concat([bytes.subarray(keyStart, keyEnd), Uint8Array.of(TAB)]);
+        output.record(key, 0, key.length, bytes, valueStart, valueEnd);
       });
       rest = filled.subarray(done);
       if (output.full) await output.drain();
