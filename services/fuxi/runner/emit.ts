@@ -1,19 +1,62 @@
 /**
  * The `emit` function for module programs. It encodes text into a reused buffer and passes the record to the output.
  *
- * There is one `emit` per process, and each attempt connects it to its own output. V8 can inline `emit` into the program's loop only if it is always
- * the same function. With one function per attempt, a word count was a third slower from the second attempt on.
+ * Each attempt gets an `emit` of its own, which is revoked when the module returns, so a late call can't write to the output of another attempt. That function
+ * only checks its lease and calls the shared ones below: V8 inlines those into the program's loop, which makes a word count a third faster.
  */
+import { FuxiError } from '../contract.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import type { Bytes, Emit, Value } from '../sdk.d.ts';
 import type { AttemptOutput } from './output.ts';
 
-let output: AttemptOutput;
+const LATE = 'emit was called after the module had returned';
+const AWAIT_IT = 'await all work that emits: use "for … of" or Promise.all in place of forEach(async …), and "for await" for streams';
 
-/** Connects `emit` to this output. */
+let output: AttemptOutput;
+let lease: { isValid: boolean } | undefined;
+/** How many attempts have got an `emit`. */
+let attempts = 0;
+/** The first call of a revoked `emit`. The runner is replaced after the failure that this causes. */
+let late: { attempt: number; error: Error } | undefined;
+
+/** Returns the `emit` of a new attempt. */
 export function emitTo(next: AttemptOutput): Emit {
-  output = next;
-  return emit;
+  const own = { isValid: true };
+  const attempt = ++attempts;
+  [output, lease] = [next, own];
+  const ownEmit: Emit = (key, value) => (own.isValid ? emit(key, value) : recordLate(attempt, ownEmit));
+  ownEmit.range = (buffer, start, end, value) => (own.isValid ? range(buffer, start, end, value) : recordLate(attempt, ownEmit.range));
+  return ownEmit;
+}
+
+/** @returns a reference that lives as long as anything can call the revoked `emit` */
+export function revokeEmit(): WeakRef<object> {
+  const revoked = lease!;
+  revoked.isValid = false;
+  lease = undefined;
+  return new WeakRef(revoked);
+}
+
+/** Does not throw, because the module could catch the error and go on. */
+function recordLate(attempt: number, called: (...args: never[]) => void): void {
+  if (late) return;
+  late = { attempt, error: new Error(`${LATE}; ${AWAIT_IT}`) };
+  Error.captureStackTrace(late.error, called);
+}
+
+/** Throws if a revoked `emit` was called. If its attempt has already succeeded, the error is InvalidJob, which fails the job: no retry restores that record. */
+export function assertNoLateEmit(): void {
+  if (!late) return;
+  if (late.attempt === attempts) throw late.error;
+  throw new FuxiError('InvalidJob', `an earlier instance has lost records: ${late.error.message}`, { cause: late.error });
+}
+
+/** Refuses values that would be written as `[object Promise]` or `[object Object]`. @param source begins the message */
+export function textOfValue(value: unknown, source: string): string {
+  const text = String(value);
+  if (typeof value !== 'object' || !/^\[object \w+\]$/.test(text)) return text;
+  if (value instanceof Promise) throw new TypeError(`${source}: the value is a promise, and not its result`);
+  throw new TypeError(`${source}: the value must be text, bytes or a number, and not an object; use JSON.stringify(value)`);
 }
 
 function range(buffer: Uint8Array, start: number, end: number, value?: Value): void {
@@ -25,7 +68,7 @@ function range(buffer: Uint8Array, start: number, end: number, value?: Value): v
   if (typeof value === 'number' && Number.isSafeInteger(value)) output.number(buffer, start, end, value);
   else if (value === undefined) output.record(buffer, start, end, NO_BYTES, 0, 0);
   else if (value instanceof Uint8Array) output.record(buffer, start, end, value, 0, value.length);
-  else output.record(buffer, start, end, valueText.bytes, 0, valueText.set(String(value)));
+  else output.record(buffer, start, end, valueText.bytes, 0, valueText.set(textOfValue(value, 'emit')));
 }
 
 /** Encodes text as UTF-8 into one buffer, which grows as needed. */
@@ -42,11 +85,8 @@ class TextBytes {
 const keyText = new TextBytes();
 const valueText = new TextBytes();
 
-export const emit: Emit = Object.assign(
-  (key: Bytes, value?: Value): void => {
-    if (typeof key !== 'string') return range(key, 0, key.length, value);
-    const end = keyText.set(key);
-    range(keyText.bytes, 0, end, value);
-  },
-  { range },
-);
+function emit(key: Bytes, value?: Value): void {
+  if (typeof key !== 'string') return range(key, 0, key.length, value);
+  const end = keyText.set(key);
+  range(keyText.bytes, 0, end, value);
+}

@@ -1,5 +1,4 @@
 import { Console } from 'node:console';
-import { emit } from './emit.ts';
 import { GroupValues } from './group-values.ts';
 import { CutRecord } from './run-module.ts';
 import { forgetEarlierBytes, watchGlobals } from './shared-globals.ts';
@@ -27,7 +26,7 @@ export class RunnerHistory {
   takeModule(kind: 'plain' | 'other'): void {
     if (kind === 'other' && this.isUsed) throw new NeedsNewRunner();
     if (kind === 'other') this.isSpent = true;
-    else this.#areGlobalsUnchanged ??= watchGlobals([emit, CutRecord, GroupValues, Console]);
+    else this.#areGlobalsUnchanged ??= watchGlobals([CutRecord, GroupValues, Console]);
     forgetEarlierBytes();
   }
 }

@@ -4,6 +4,7 @@ import { messageOf } from '../../base/errors.ts';
 import { FuxiError, type TaskInput } from '../contract.ts';
 import type { MapProgram, ModuleProgram, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { importModule } from './import-module.cjs';
+import { callModule } from './module-work.ts';
 import type { RunnerServices } from './parts.ts';
 import { compilePlain } from './plain-module.ts';
 import { findModule } from './program-files.ts';
@@ -44,7 +45,20 @@ export async function loadModule(
   const wanted = WANTED[input];
   if (typeof (program as Record<string, unknown>)[wanted] !== 'function')
     throw new FuxiError('ProgramNotFound', `${module} has no function "${wanted}", which a task with ${INPUTS[input]} needs`);
-  return program as Partial<ModuleProgram>;
+  // A plain module can't start asynchronous work, so it is spared the cost of tracking.
+  return plain ? (program as Partial<ModuleProgram>) : tracked(program as LoadedProgram);
+}
+
+/** The functions are looked up at each call, because `setup` may replace them. */
+function tracked(program: LoadedProgram): LoadedProgram {
+  return {
+    ...(program.combine ? { combine: program.combine } : {}),
+    setup: (context) => callModule(() => program.setup?.(context)),
+    map: (record, emit, context) => callModule(() => program.map!(record, emit, context)),
+    reduce: (key, values, emit, context) => callModule(() => program.reduce!(key, values, emit, context)),
+    run: (emit, context) => callModule(() => program.run!(emit, context)),
+    finish: (emit, context) => callModule(() => program.finish?.(emit, context)),
+  };
 }
 
 async function importAny(
@@ -53,7 +67,8 @@ async function importAny(
   { places, tmpDirectory }: RunnerServices,
 ): Promise<Record<string, unknown>> {
   Object.assign(process.env, variables);
-  const exports = await importModule(pathToFileURL(await loadable(file, places.fetched)).href);
+  const url = pathToFileURL(await loadable(file, places.fetched)).href;
+  const exports = await callModule(() => importModule(url));
   // Only now, because the TypeScript loader keeps a cache in the machine's own TMPDIR, which all containers share.
   process.env.TMPDIR = tmpDirectory;
   return exports;

@@ -13,6 +13,7 @@ import type { InputFormat } from '../contract.ts';
 import type { ObjectFiles } from '../files/object-files.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
+import { assertNoLateEmit } from './emit.ts';
 import { attemptFailure, storageFailure } from './failures.ts';
 import { GivenFiles } from './given-files.ts';
 import { guardGroup, killOwnGroup } from './guard.ts';
@@ -96,6 +97,7 @@ async function run(order: AttemptOrder): Promise<void> {
     const { instance, attempt } = order;
     const result = { instance, attempt, ok: true, ms: elapsedMs(), ...outcome } as const;
     message = { kind: 'result', result, isTidy: await given.restore(), isSpent: history.isSpent };
+    assertNoLateEmit();
   } catch (error) {
     message = error instanceof NeedsNewRunner ? { kind: 'unfit' } : { kind: 'result', result: failed(error) };
   }

@@ -3,12 +3,15 @@ import type { RecordFormat } from '../contract.ts';
 import type { Combine } from '../core/combine.ts';
 import { allocate, copied } from '../core/memory.ts';
 import type { MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
+import { awaitLateEmits } from './await-late-emits.ts';
+import { textOfValue } from './emit.ts';
 import { jobVariables } from './environment.ts';
 import { becomeUser } from './fence.ts';
 import { GroupValues, view } from './group-values.ts';
 import type { Piece } from './input-files.ts';
 import { loadModule } from './load-module.ts';
 import type { AttemptOrder } from './messages.ts';
+import { callRunner } from './module-work.ts';
 import type { PreparedProgram, RunnerServices } from './parts.ts';
 import { runMap, runMapOfFiles, runReduce, runSource } from './run-module.ts';
 
@@ -22,27 +25,31 @@ export async function prepareModule(module: string, order: AttemptOrder, service
     becomeUser(services.fence);
   }
   const program = (services.module ??= await loadModule(module, order.input.kind, jobVariables(order), services));
+  const call: PreparedProgram['run'] = (input, output, counts) => {
+    const { task, instance, attempt } = order;
+    const context: ProgramContext = {
+      job: order.job.workflowId,
+      task,
+      instance,
+      attempt,
+      node: services.node,
+      drain: () => callRunner(() => output.drain()),
+    };
+    // `loadModule` has checked that the program has the function for this input.
+    if (input.kind === 'files' && input.format.kind === 'file')
+      return runMapOfFiles(program as MapProgram, input.pieces, output, context, counts, order.resources.memoryMiB * FILE_SHARE);
+    if (input.kind === 'files') {
+      const pieces = services.history.isUsed ? inOwnMemory(input.pieces) : input.pieces;
+      return runMap(program as MapProgram, pieces, input.format as RecordFormat, output, context, counts);
+    }
+    if (input.kind === 'shuffle') return runReduce(program as ReduceProgram, input.cursor, output, context, counts);
+    return runSource(program as SourceProgram, output, context);
+  };
   return {
     ...(program.combine ? { combine: program.combine === 'sum' ? 'sum' : combineOf(program.combine) } : {}),
-    run(input, output, counts) {
-      const { task, instance, attempt } = order;
-      const context: ProgramContext = {
-        job: order.job.workflowId,
-        task,
-        instance,
-        attempt,
-        node: services.node,
-        drain: () => output.drain(),
-      };
-      // `loadModule` has checked that the program has the function for this input.
-      if (input.kind === 'files' && input.format.kind === 'file')
-        return runMapOfFiles(program as MapProgram, input.pieces, output, context, counts, order.resources.memoryMiB * FILE_SHARE);
-      if (input.kind === 'files') {
-        const pieces = services.history.isUsed ? inOwnMemory(input.pieces) : input.pieces;
-        return runMap(program as MapProgram, pieces, input.format as RecordFormat, output, context, counts);
-      }
-      if (input.kind === 'shuffle') return runReduce(program as ReduceProgram, input.cursor, output, context, counts);
-      return runSource(program as SourceProgram, output, context);
+    async run(input, output, counts) {
+      await call(input, output, counts);
+      await awaitLateEmits();
     },
   };
 }
@@ -59,6 +66,6 @@ async function* inOwnMemory(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece>
 function combineOf(combine: Exclude<MapProgram['combine'], 'sum' | undefined>): Combine {
   return (group) => {
     const value = combine(view(group.key, group.keyStart, group.keyEnd), new GroupValues(group));
-    return value instanceof Uint8Array ? value : Buffer.from(String(value));
+    return value instanceof Uint8Array ? value : Buffer.from(textOfValue(value, 'combine'));
   };
 }

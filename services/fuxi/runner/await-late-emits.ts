@@ -1,0 +1,47 @@
+/**
+ * A module can return before its work is done, as with `rows.forEach(async …)`. Its attempt must not succeed without the records that come later. So the runner
+ * waits while the module has pending work and something still refers to the attempt's `emit`.
+ *
+ * The second condition spares modules that keep a connection pool or a timer between attempts: if the garbage collector frees `emit`, nothing can call it.
+ */
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { FuxiError } from '../contract.ts';
+import { assertNoLateEmit, revokeEmit } from './emit.ts';
+import { pendingWork } from './module-work.ts';
+
+/** Outlasts the usual timeouts that a module leaves behind after `Promise.race`. */
+const WAIT_MS_MAX = 60_000;
+/** Each check runs a full garbage collection, so the pauses double. */
+const PAUSE_MS_MIN = 20;
+const PAUSE_MS_MAX = 1_000;
+
+let collectGarbage: (() => void) | undefined;
+
+/** Call it when the module's last function has returned. Errors: ProgramFailed, and those of `assertNoLateEmit`. */
+export async function awaitLateEmits(waitMsMax = WAIT_MS_MAX): Promise<void> {
+  const lease = revokeEmit();
+  const deadlineMs = performance.now() + waitMsMax;
+  await nextTurn();
+  for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {
+    assertNoLateEmit();
+    const pending = pendingWork();
+    if (pending.length === 0 || !isReachable(lease)) return;
+    if (performance.now() > deadlineMs)
+      throw new FuxiError(
+        'ProgramFailed',
+        `the module has returned, but ${waitMsMax / 1_000} s later it still has work that can call emit (${pending.join(', ')}); await that work, and close connections and timers in "finish"`,
+      );
+    await sleep(pauseMs);
+  }
+}
+
+function isReachable(reference: WeakRef<object>): boolean {
+  if (!collectGarbage) {
+    setFlagsFromString('--expose-gc');
+    collectGarbage = runInNewContext('gc') as () => void;
+  }
+  collectGarbage();
+  return reference.deref() !== undefined;
+}

@@ -1,0 +1,67 @@
+/**
+ * Tracks the asynchronous work that a module has started: timers, sockets, processes, file operations and calls of native addons. Work is *pending* if it
+ * would keep a Node process of its own from exiting. The runner's own I/O is told apart by its async context.
+ */
+import * as asyncHooks from 'node:async_hooks';
+
+/** The parts of Node's resource objects that show their state. */
+interface Resource {
+  hasRef?(): boolean | undefined;
+  /** Of a timer that has fired or was cleared. */
+  _destroyed?: boolean;
+  /** Of a zlib stream, while the thread pool works on it. */
+  buffer?: unknown;
+  /** Of a crypto job that is not synchronous. */
+  ondone?: unknown;
+}
+
+interface Work {
+  type: string;
+  resource: WeakRef<Resource>;
+  /** `request`: it ends with its first callback. */
+  kind: 'handle' | 'request';
+}
+
+const BUILT_IN = new Set(['TickObject', ...Object.keys((asyncHooks as { asyncWrapProviders?: object }).asyncWrapProviders ?? {})]);
+const ALWAYS_CALLS_BACK = /^(FSREQ|FILEHANDLECLOSEREQ|GETADDRINFO|GETNAMEINFO|QUERYWRAP)/;
+const PRUNE_SIZE_MIN = 1_024;
+
+const inModule = new asyncHooks.AsyncLocalStorage<boolean>();
+const started = new Map<number, Work>();
+let pruneSize = PRUNE_SIZE_MIN;
+let hook: asyncHooks.AsyncHook | undefined;
+
+/** Calls code of a module. All work that follows from the call is tracked. */
+export function callModule<T>(call: () => T): T {
+  hook ??= asyncHooks.createHook({ init, after }).enable();
+  return inModule.run(true, call);
+}
+
+/** Calls code of the runner on behalf of a module. */
+export const callRunner = <T>(call: () => T): T => (hook ? inModule.run(false, call) : call());
+
+/** Node's names for the types of pending work, such as `Timeout` or `TCPWRAP`. */
+export function pendingWork(): string[] {
+  return [...new Set([...started.values()].filter(isPending).map(({ type }) => type))];
+}
+
+function init(id: number, type: string, _trigger: number, resource: Resource): void {
+  if (type === 'PROMISE' || !inModule.getStore() || resource instanceof asyncHooks.AsyncResource) return;
+  const kind = typeof resource.hasRef === 'function' || type === 'ZLIB' ? 'handle' : 'request';
+  started.set(id, { type, resource: new WeakRef(resource), kind });
+  if (started.size < pruneSize) return;
+  for (const [each, { resource }] of started) if (resource.deref()?._destroyed ?? !resource.deref()) started.delete(each);
+  pruneSize = Math.max(PRUNE_SIZE_MIN, 2 * started.size);
+}
+
+function after(id: number): void {
+  if (started.get(id)?.kind === 'request') started.delete(id);
+}
+
+function isPending({ type, resource: reference, kind }: Work): boolean {
+  const resource = reference.deref();
+  if (!resource) return false;
+  if (type === 'ZLIB') return Boolean(resource.buffer);
+  if (kind === 'handle') return resource.hasRef!() === true && !resource._destroyed;
+  return ALWAYS_CALLS_BACK.test(type) || !BUILT_IN.has(type) || resource.ondone !== undefined;
+}
