@@ -1,5 +1,6 @@
 /**
- * The job document, as people and programs write it. `core/document.ts` has the schema that checks it; keep the two in step.
+ * The job document, as people and programs write it. `core/document.ts` has the schema that checks it. The type check of
+ * test/services/fuxi/job-document.test.ts fails if the two differ in a field, at any depth.
  *
  *     const job: JobDocument = { name: 'hello', tasks: { hello: { run: { command: ['echo', 'hello'] }, instances: 1 } } };
  *     await client.workflow.start('fuxiJob', { taskQueue: 'feitian', workflowId: 'hello', args: [job] });
@@ -33,7 +34,7 @@ export interface JobDocument {
   pipes?: JobPipe[];
   /** A `.tgz` file in Pangu with files for all tasks without a `package`. Written by `feitian job submit`, which sends the programs beside the document. */
   programs?: string;
-  /** The run id of a failed run of this job, whose finished tasks are not run again. Written by `feitian job retry`. */
+  /** The run id of a failed run of this job, whose finished tasks are reused if their input is unchanged. Written by `feitian job retry`. */
   retryOf?: string;
   /** The submitter's signature, added by `feitian job submit --sign`. */
   submitter?: { token: string; proof: string; expires: number };

@@ -3,7 +3,7 @@ const isPath = (end) => end.includes('://');
 
 class Job {
   constructor(name, options) {
-    Object.assign(this, { name, ...options, tasks: {}, pipes: [] });
+    Object.assign(this, { name, ...options, tasks: { ...options?.tasks }, pipes: [...(options?.pipes ?? [])] });
   }
 
   task(name, task) {
@@ -11,12 +11,12 @@ class Job {
     return this;
   }
 
-  pipe(from, to, { format, splitBytes, overwrite, partitions, shuffle = 'hash' } = {}) {
-    const source = isPath(from) ? { filePattern: from, format, splitBytes } : { accessPoint: `${from}:output` };
-    const destination = isPath(to)
-      ? { filePattern: to, overwrite, format, partitions }
-      : { accessPoint: to.includes(':') ? to : `${to}:input` };
-    this.pipes.push({ source, destination, shuffle: isPath(from) || isPath(to) ? undefined : shuffle });
+  /** Passes all options on without knowing them, so that only the document's schema decides which are valid. */
+  pipe(from, to, options = {}) {
+    const source = isPath(from) ? { filePattern: from, ...options } : { accessPoint: `${from}:output` };
+    const destination = isPath(to) ? { filePattern: to, ...options } : { accessPoint: to.includes(':') ? to : `${to}:input` };
+    const between = isPath(from) || isPath(to) ? {} : { ...options, shuffle: options.shuffle ?? 'hash' };
+    this.pipes.push({ source, destination, ...between });
     return this;
   }
 }

@@ -23,14 +23,23 @@ export type * from './job-document.d.ts';
  *       .pipe('reduce', 'pangu://local/out/words', { overwrite: true });
  *     await client.workflow.start('fuxiJob', { taskQueue: 'feitian', workflowId: 'count', args: [count] });
  */
-export declare function job(
-  name: string,
-  options?: Pick<JobDocument, 'user' | 'quotaGroup' | 'priority' | 'timeout' | 'programs'>,
-): JobBuilder;
+export declare function job(name: string, options?: JobOptions): JobBuilder;
+
+export type JobOptions = Omit<JobDocument, 'name' | 'tasks' | 'pipes'>;
 
 export type PanguPath = `pangu://${string}`;
 /** A path in a directory that all nodes see. */
 export type SharedPath = `file:///${string}`;
+/** Objects in a bucket of the cluster. */
+export type ObjectPath = `oss://${string}`;
+export type FilePath = PanguPath | SharedPath | ObjectPath;
+
+/** The fields of the pipe's end that names files, or those of the pipe itself if it connects two tasks. */
+export type PipeOptions<From, To> = From extends FilePath
+  ? Omit<JobFileSource, 'filePattern'>
+  : To extends FilePath
+    ? Omit<JobFileDestination, 'filePattern'>
+    : Omit<JobPipe, 'source' | 'destination'>;
 
 /** `Tasks`: names of the tasks so far. A pipe can only name these. */
 export interface JobBuilder<Tasks extends string = never> extends JobDocument {
@@ -39,12 +48,10 @@ export interface JobBuilder<Tasks extends string = never> extends JobDocument {
    * A pipe from files or a task to a task, or from a task to a directory. Between two tasks, `shuffle` is `hash` unless given. Files can also go to a side input, such
    * as `map:names`.
    */
-  pipe(
-    from: Tasks | PanguPath | SharedPath,
-    to: Tasks | `${Tasks}:${string}` | PanguPath | SharedPath,
-    options?: Pick<JobFileSource, 'format' | 'splitBytes'> &
-      Pick<JobFileDestination, 'overwrite' | 'partitions'> &
-      Pick<JobPipe, 'shuffle'>,
+  pipe<From extends Tasks | FilePath, To extends Tasks | `${Tasks}:${string}` | FilePath>(
+    from: From,
+    to: To,
+    options?: PipeOptions<From, To>,
   ): this;
 }
 
@@ -58,6 +65,7 @@ export type Value = Bytes | number;
  * output, the record is written as the line `key\tvalue\n`, or `key\n` without a value.
  *
  * `emit` never waits. A program that emits many records for a single input record should call `await context.drain()` now and then.
+ * The attempt fails if `emit` is called after the program's last function has returned.
  */
 export interface Emit {
   (key: Bytes, value?: Value): void;

@@ -3,19 +3,32 @@ import { createRequire } from 'node:module';
 import { expect, expectTypeOf, test } from 'vitest';
 import type { z } from 'zod';
 import { type jobSchema, parseJob } from '../../../services/fuxi/core/document.ts';
-import type { JobDocument } from '../../../services/fuxi/job-document.d.ts';
+import type { sortOptionsSchema } from '../../../services/fuxi/core/sort-options.ts';
+import type { JobDocument, SortOptions } from '../../../services/fuxi/job-document.d.ts';
+
+const { exports } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
+const path = new URL(`../../../${exports['./sdk'].default}`, import.meta.url);
+const { job } = createRequire(import.meta.url)(path.pathname) as typeof import('../../../services/fuxi/sdk.d.ts');
+
+/** The path of every field. Assignability alone does not notice an optional field that one side lacks. `options` depends on the operator. */
+type Fields<T> = T extends readonly (infer Item)[]
+  ? Fields<Item>
+  : T extends string | number | boolean | null | undefined
+    ? never
+    : string extends keyof T
+      ? Fields<T[keyof T]>
+      : { [Key in keyof T & string]: Key | (Key extends 'options' ? never : `${Key}.${Fields<T[Key]>}`) }[keyof T & string];
 
 test('the type of job documents in feitian/sdk has the fields of the schema', () => {
   expectTypeOf<JobDocument>().toExtend<z.input<typeof jobSchema>>();
   expectTypeOf<z.input<typeof jobSchema>>().toExtend<JobDocument>();
-  expectTypeOf<keyof JobDocument>().toEqualTypeOf<keyof z.input<typeof jobSchema>>();
+  expectTypeOf<Fields<JobDocument>>().toEqualTypeOf<Fields<z.input<typeof jobSchema>>>();
+  expectTypeOf<Fields<SortOptions>>().toEqualTypeOf<Fields<z.input<typeof sortOptionsSchema>>>();
+  expectTypeOf<'pipes.source.table.decimal' | 'tasks.retry.maxAttempts'>().toExtend<Fields<JobDocument>>();
 });
 
 test('feitian/sdk makes job documents, and loads nothing', () => {
-  const { exports } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
-  const path = new URL(`../../../${exports['./sdk'].default}`, import.meta.url);
   expect(readFileSync(path, 'utf8')).not.toMatch(/require\(|import /);
-  const { job } = createRequire(import.meta.url)(path.pathname) as typeof import('../../../services/fuxi/sdk.d.ts');
   const document = job('count', { priority: 7 })
     .task('map', { run: { command: ['tr', '-s', ' ', '\n'] } })
     .task('reduce', { run: { command: ['uniq', '-c'] }, instances: 2 })
@@ -26,7 +39,7 @@ test('feitian/sdk makes job documents, and loads nothing', () => {
     .pipe('reduce', 'last', { shuffle: 'range' })
     .pipe('last', 'pangu://local/out', { overwrite: true, partitions: 4 });
   // @ts-expect-error a pipe names tasks that are there
-  document.pipe.bind(document, 'map', 'sum');
+  void (() => document.pipe('map', 'sum'));
   const sent = JSON.parse(JSON.stringify(document));
   expect(sent).toEqual({
     name: 'count',
@@ -45,4 +58,22 @@ test('feitian/sdk makes job documents, and loads nothing', () => {
     ],
   });
   expect(parseJob(sent).ok).toBe(true);
+});
+
+test('job() passes every option on, so the schema refuses one that does not belong there', () => {
+  const table = { delimiter: ';', decimal: ',' } as const;
+  const when = { schedule: { cron: '15 2 * * *' }, timezone: 'Europe/Berlin', parameters: { region: 'north' }, due: '06:00' };
+  const document = job('sales', when)
+    .task('total', { run: { sql: 'from input' } })
+    .pipe('oss://sales/{date}/*.csv', 'total', { format: 'csv', table, splitBytes: 100 })
+    .pipe('total', 'oss://reports/{date}', { format: 'parquet', overwrite: true });
+  expect(document).toMatchObject({
+    ...when,
+    pipes: [{ source: { format: 'csv', table, splitBytes: 100 } }, { destination: { format: 'parquet', overwrite: true } }],
+  });
+  expect(parseJob(JSON.parse(JSON.stringify(document))).ok).toBe(true);
+
+  // @ts-expect-error a source is not overwritten
+  document.pipe('pangu://local/names', 'total:names', { overwrite: true });
+  expect(JSON.stringify(parseJob(JSON.parse(JSON.stringify(document))))).toMatch(/"ok":false.*overwrite/);
 });
