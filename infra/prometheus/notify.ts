@@ -78,5 +78,15 @@ export function targetProblem(target: string, hasSmtp: boolean): string | undefi
     return hasSmtp ? undefined : 'mail needs a server: --smtp smtp://user@mail.example.org:587';
   }
   if (isWeb(target.replace(/^slack:/, ''))) return undefined;
-  return `${target} is neither a web address, nor slack:https://…, nor mailto:…`;
+  const hint = target.includes('@') ? '; in a password, write "/" as %2F, "?" as %3F and "#" as %23' : '';
+  return `${withoutLogin(target)} is neither a web address, nor slack:https://…, nor mailto:…${hint}`;
+}
+
+/** Hides all that could be a user and a password, also in an address that can't be parsed. */
+export function withoutLogin(target: string): string {
+  if (target.startsWith('mailto:') || !/:.*@/s.test(target)) return target;
+  const address = target.replace(/^slack:/, '');
+  const url = URL.canParse(address) ? new URL(address) : undefined;
+  if (url?.host && url.username === '' && url.password === '') return target;
+  return target.replace(/^((?:slack:)?\w+:\/\/)?.*@/s, '$1…@');
 }

@@ -1,3 +1,4 @@
+import { unescape as percentDecode } from 'node:querystring';
 import { type JobMessage, slackText } from './core/job-message.ts';
 import { SMTPS_PORT, type Team } from './jobs-contract.ts';
 
@@ -7,9 +8,10 @@ const SEND_MS_MAX = 20_000;
 export async function sendMessage(target: string, message: JobMessage, id: string, smtp: Team['smtp']): Promise<void> {
   if (target.startsWith('mailto:')) return sendMail(decodeURIComponent(target.slice('mailto:'.length)), message, id, smtp);
   const isSlack = target.startsWith('slack:');
-  const reply = await fetch(isSlack ? target.slice('slack:'.length) : target, {
+  const { url, login } = splitLogin(isSlack ? target.slice('slack:'.length) : target);
+  const reply = await fetch(url, {
     method: 'POST',
-    headers: { 'content-type': 'application/json', 'idempotency-key': id },
+    headers: { 'content-type': 'application/json', 'idempotency-key': id, ...login },
     body: JSON.stringify(isSlack ? { text: slackText(message) } : message),
     redirect: 'manual',
     signal: AbortSignal.timeout(SEND_MS_MAX),
@@ -19,6 +21,17 @@ export async function sendMessage(target: string, message: JobMessage, id: strin
   });
   await reply.body?.cancel();
   if (!reply.ok) throw new Error(`it answered with status ${reply.status}`);
+}
+
+/** `fetch` refuses an address with a user or password, so they become a header for HTTP Basic authentication. */
+function splitLogin(address: string): { url: URL; login: { authorization?: string } } {
+  const url = new URL(address);
+  if (url.username === '' && url.password === '') return { url, login: {} };
+  // Unlike `decodeURIComponent`, this keeps a `%` that starts no escape.
+  const credentials = `${percentDecode(url.username)}:${percentDecode(url.password)}`;
+  url.username = '';
+  url.password = '';
+  return { url, login: { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` } };
 }
 
 async function sendMail(to: string, { subject, text }: JobMessage, id: string, smtp: Team['smtp']): Promise<void> {

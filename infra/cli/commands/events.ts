@@ -4,6 +4,7 @@ import { type Anomaly, EVENTS_DEFAULT, EVENTS_MAX, eventsLimit } from '../../../
 import { troubleOf } from '../../../services/shennong/core/troubles.ts';
 import type { JobTrouble } from '../../../services/shennong/jobs-contract.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../../services/shennong/remedy-contract.ts';
+import { withoutLogin } from '../../prometheus/notify.ts';
 import { say, UsageError } from '../ui/action.ts';
 import { answer } from '../ui/answer.ts';
 import { inCluster } from '../ui/cluster.ts';
@@ -91,7 +92,8 @@ async function list({
 
 async function notify({ dir, notify: targets = [], ...smtp }: EventsOptions) {
   const wanted = parseNotify(targets, smtp);
-  return { ...wanted, sent: await setNotify(dir, wanted) };
+  const sent = await setNotify(dir, wanted);
+  return { ...wanted, to: wanted.to.map(withoutLogin), sent: sent.map((each) => ({ ...each, to: withoutLogin(each.to) })) };
 }
 
 function describeNotify({ to, sent }: Awaited<ReturnType<typeof notify>>): string {

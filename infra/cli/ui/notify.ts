@@ -5,7 +5,7 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { type Delivery, SMTPS_PORT } from '../../../services/shennong/jobs-contract.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
-import { type AlertmanagerConfig, NOTIFY_FILE, type Notify, targetProblem, withPeople } from '../../prometheus/notify.ts';
+import { type AlertmanagerConfig, NOTIFY_FILE, type Notify, targetProblem, withoutLogin, withPeople } from '../../prometheus/notify.ts';
 import { copyPassword, withPasswordCopy } from '../../prometheus/smtp-password.ts';
 import { sendTestMessages, type TestMessage } from '../../prometheus/test-message.ts';
 import { findMonitoring, MONITORING_PROGRAMS } from '../../setup/monitoring.ts';
@@ -53,7 +53,8 @@ export function parseNotify(targets: readonly string[], { smtp, smtpPasswordFile
 function parseServer(smtp: string): { host: string; user?: string } {
   const url = URL.canParse(smtp) ? new URL(smtp) : undefined;
   const usual = { 'smtp:': 25, 'smtps:': SMTPS_PORT }[url?.protocol ?? ''];
-  if (!url || !usual || url.hostname === '') throw new UsageError(`--smtp ${smtp} is not like smtp://user@mail.example.org:587`);
+  if (!url || !usual || url.hostname === '')
+    throw new UsageError(`--smtp ${withoutLogin(smtp)} is not like smtp://user@mail.example.org:587`);
   if (url.password !== '') throw new UsageError('put the password into a file, and name it with --smtp-password-file');
   const port = Number(url.port || usual);
   if (url.protocol === 'smtps:' && port !== SMTPS_PORT)

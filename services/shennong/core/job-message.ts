@@ -41,8 +41,13 @@ export function slackText({ subject, text, job }: JobMessage): string {
   return [plain(subject), `\`\`\`${plain(text)}\`\`\``, ...(job?.link ? [`<${job.link}|Open in the Web UI>`] : [])].join('\n');
 }
 
-/** The path of a webhook is its secret. */
-export const shownTarget = (target: string): string => target.replace(/^((?:slack:)?https?:\/\/)(?:[^/@]*@)?([^/?]*).*$/s, '$1$2/…');
+/** The login and the path of a webhook are its secrets. */
+export function shownTarget(target: string): string {
+  if (target.startsWith('mailto:')) return target;
+  const prefix = target.startsWith('slack:') ? 'slack:' : '';
+  const address = target.slice(prefix.length);
+  return `${prefix}${URL.canParse(address) ? `${new URL(address).origin}/` : ''}…`;
+}
 
 /** The groups whose team can be told of a job, the nearest first. */
 export function groupsAbove(group: string): string[] {
