@@ -11,7 +11,7 @@ import {
   VariableRefresh,
   VariableSort,
 } from '@grafana/grafana-foundation-sdk/dashboard';
-import { DATASOURCE, type Link } from './panels.ts';
+import { DATASOURCE, type Link, withoutPlacement } from './panels.ts';
 import type { Metric } from './promql.ts';
 
 /** Settings that depend on where the dashboards are used. */
@@ -42,15 +42,17 @@ export function board(uid: string, title: string, description: string, settings:
     .withVariable(new ConstantVariableBuilder('temporal_ui').label('Temporal Web UI').value(settings.temporalUi.replace(/\/+$/, '')))
     .withVariable(new ConstantVariableBuilder('temporal_namespace').label('Temporal namespace').value(settings.temporalNamespace))
     .link(
-      new DashboardLinkBuilder('Feitian')
-        .type(DashboardLinkType.Dashboards)
-        .tags(['feitian'])
-        .asDropdown(true)
-        .keepTime(true)
-        .tooltip('The other dashboards'),
+      withoutPlacement(
+        new DashboardLinkBuilder('Feitian')
+          .type(DashboardLinkType.Dashboards)
+          .tags(['feitian'])
+          .asDropdown(true)
+          .keepTime(true)
+          .tooltip('The other dashboards'),
+      ),
     );
   for (const choice of choices) dashboard.withVariable(choice);
-  for (const link of links) dashboard.link(webLink(link));
+  for (const link of links) dashboard.link(withoutPlacement(webLink(link)));
   for (const panel of panels) panel instanceof RowBuilder ? dashboard.withRow(panel) : dashboard.withPanel(panel);
   return dashboard.build();
 }

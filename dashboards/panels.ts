@@ -1,12 +1,17 @@
+import type { Builder } from '@grafana/grafana-foundation-sdk/cog';
 import {
   BigValueColorMode,
   BigValueGraphMode,
   GraphThresholdsStyleConfigBuilder,
   GraphThresholdsStyleMode,
   ReduceDataOptionsBuilder,
+  SortOrder,
+  VizLegendOptionsBuilder,
+  VizTooltipOptionsBuilder,
 } from '@grafana/grafana-foundation-sdk/common';
 import {
   type Dashboard,
+  type DashboardLink,
   DashboardLinkBuilder,
   type Panel,
   type Threshold,
@@ -46,6 +51,8 @@ export interface Graph extends Described {
 /** A graph in the common style: it starts at zero and has one line per legend. */
 export function graph({ title, description, unit, limits, link, queries }: Graph): GraphBuilder {
   const panel = new GraphBuilder().title(title).description(description).unit(unit).min(0).span(12).height(8).datasource(DATASOURCE);
+  // The SDK's defaults are not those of a new panel in Grafana: they hide the legend and sort the tooltip.
+  panel.legend(new VizLegendOptionsBuilder().showLegend(true)).tooltip(new VizTooltipOptionsBuilder().sort(SortOrder.None));
   panel.fillOpacity(8).thresholds(thresholds(limits));
   if (limits) panel.thresholdsStyle(new GraphThresholdsStyleConfigBuilder().mode(GraphThresholdsStyleMode.Dashed));
   if (link) panel.dataLinks([dataLink(link)]);
@@ -110,8 +117,14 @@ function query(index: number, expression: string): DataqueryBuilder {
   return new DataqueryBuilder().refId(String.fromCharCode(65 + index)).expr(expression);
 }
 
-function dataLink({ title, url }: Link): DashboardLinkBuilder {
-  return new DashboardLinkBuilder(title).url(url).targetBlank(true);
+/** The SDK puts every link into the dashboard's controls menu, and can't unset that. Without a placement, Grafana shows it above the panels. */
+export function withoutPlacement(link: DashboardLinkBuilder): Builder<DashboardLink> {
+  const { placement: _, ...built } = link.build();
+  return { build: () => built };
+}
+
+function dataLink({ title, url }: Link): Builder<DashboardLink> {
+  return withoutPlacement(new DashboardLinkBuilder(title).url(url).targetBlank(true));
 }
 
 function thresholds(limits: Described['limits']): ThresholdsConfigBuilder {

@@ -19,8 +19,9 @@ interface Drawn {
     title: string;
     description?: string;
     datasource: object;
+    options: object;
     targets: { expr: string; legendFormat?: string }[];
-    fieldConfig: { defaults: { unit?: string; links?: { title: string; url: string }[] } };
+    fieldConfig: { defaults: { unit?: string; custom?: object; links?: { title: string; url: string }[] } };
     gridPos: { x: number; y: number; w: number; h: number };
   }[];
 }
@@ -70,6 +71,48 @@ describe('dashboards', () => {
       }
       expect(new Set(titles).size, dashboard.title).toBe(titles.length);
     }
+  });
+
+  // From the panel editors and schemas of Grafana: `options/builder/legend.tsx`, `options/builder/tooltip.tsx` and each panel's `panelcfg.cue`.
+  it('have the options of a new panel in Grafana, except for those that are chosen', () => {
+    const expected: Record<string, { options: object; custom?: object }> = {
+      timeseries: {
+        options: {
+          legend: { showLegend: true, displayMode: 'list', placement: 'bottom', calcs: [] },
+          tooltip: { mode: 'single', sort: 'none' },
+        },
+        custom: expect.toBeOneOf([{ fillOpacity: 8 }, { fillOpacity: 8, thresholdsStyle: { mode: 'dashed' } }]),
+      },
+      stat: {
+        options: {
+          graphMode: 'area',
+          colorMode: expect.toBeOneOf(['value', 'background']),
+          justifyMode: 'auto',
+          textMode: 'auto',
+          orientation: 'auto',
+          wideLayout: true,
+          showPercentChange: false,
+          percentChangeColorMode: 'standard',
+          reduceOptions: { calcs: ['lastNotNull'] },
+        },
+      },
+      table: {
+        options: {
+          frameIndex: 0,
+          showHeader: true,
+          showTypeIcons: false,
+          cellHeight: 'sm',
+          footer: { show: false, countRows: false, reducer: [] },
+        },
+        custom: { align: 'auto', inspect: false },
+      },
+    };
+    for (const { type, title, options, fieldConfig } of [...drawn.values()].flatMap(panelsOf))
+      expect({ options, custom: fieldConfig.defaults.custom }, title).toEqual(expected[type]);
+  });
+
+  it('show their links above the panels, and not in a menu', () => {
+    for (const dashboard of drawn.values()) expect(JSON.stringify(dashboard), dashboard.title).not.toContain('inControlsMenu');
   });
 
   it('lay their panels beside and below each other, none over another', () => {
