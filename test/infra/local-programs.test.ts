@@ -83,6 +83,46 @@ describe('programs beside a job document', () => {
     expect(document).toMatchObject({ programs: archives[0]!.path });
   });
 
+  const RULES = ['rules/a.txt', 'rules/b.txt'];
+  const ALL_RULES = [...RULES, 'rules/old/c.csv'];
+  test.each([
+    ['p.py', "glob.glob('rules/*.txt')", RULES],
+    ['p.py', "glob.glob(f'{here}/rules/[a-b].{txt,md}')", RULES],
+    ['p.py', "glob.glob('**/*.csv', recursive=True)", ['rules/old/c.csv']],
+    ['p.py', "for name in os.listdir(os.path.join(here, 'rules')):", ALL_RULES],
+    ['p.py', "open(f'stop-{language}.txt')", ['stop-de.txt']],
+    ['p.py', "Path('plugins').glob('*.md')", ['plugins/one.py', 'stop-de.txt']],
+    ['p.mjs', `readFileSync(\`rules/\${name}.txt\`); readdirSync('./plugins/')`, ['plugins/one.py', ...RULES, 'stop-de.txt']],
+    ['p.sh', 'cat "$(dirname "$0")"/rules/*.txt', RULES],
+    ['p.sh', 'find rules -type f', ALL_RULES],
+    ['p.py', "def f(*t, rules): return rules*t + open(f'{t}.txt') + '*' + '.*v' + '.feitian' + '../*.txt'", []],
+    ['p.sh', 'mkdir rules\ncd rules', []],
+  ])('%s with %s gets the files that it could find', async (name, text, sent) => {
+    const files = [...ALL_RULES, 'rules/.secret', 'stop-de.txt', '.env', '.feitian/key', 'plugins/__pycache__/one.pyc'];
+    await write({ ...Object.fromEntries(files.map((file) => [file, ''])), 'plugins/one.py': "open('stop-de.txt')", [name]: text });
+    expect(await namesSent(`./${name}`)).toEqual([name, ...sent]);
+  });
+
+  test('a command or a query can have a pattern, but a column or a side input is no directory', async () => {
+    await write({ 'rules/a.txt': '', 'names/a.csv': '' });
+    expect(await namesSent('sh', '-c', 'cat rules/*')).toEqual(['rules/a.txt']);
+    const { archives } = await pack({ map: { run: { sql: "select rules from input join 'names/*.csv' using (id)" } } });
+    expect(archives).toMatchObject([{ names: ['names/a.csv'] }]);
+    const pipes = [{ destination: { accessPoint: 'map:names' } }];
+    expect(await pack({ map: { run: { command: ['grep', '-f', 'names'] } } }, { pipes })).toMatchObject({ archives: [] });
+  });
+
+  test('there is a warning for files that a program could find, and that are not sent', async () => {
+    await write({ 'map.py': "os.listdir('.'), os.listdir('dump')", 'dump/a': '', 'dump/b': 'x'.repeat(16 * 2 ** 20 + 1) });
+    expect(await pack({ map: { run: { command: ['python3', 'map.py'] } } })).toMatchObject({
+      archives: [{ names: ['map.py'] }],
+      warnings: [
+        'not sent, because it has more than 500 files or 16 MiB: dump',
+        'map.py lists its own directory, but only the files that it names are sent',
+      ],
+    });
+  });
+
   test('a package can be a local directory; the files of a cluster stay out of it', async () => {
     await write({ 'count/map.sh': 'wc', 'count/.feitian/keys/admin.json': 'secret', 'count/data/a.txt': 'a' });
     await chmod(join(directory, 'count/map.sh'), 0o755);
@@ -145,6 +185,13 @@ describe('programs beside a job document', () => {
       'text',
     ];
     for (const document of documents)
-      expect(await packPrograms(document, directory, 'local')).toEqual({ document, archives: [], images: [], tooLarge: [], missing: [] });
+      expect(await packPrograms(document, directory, 'local')).toEqual({
+        document,
+        archives: [],
+        images: [],
+        tooLarge: [],
+        missing: [],
+        warnings: [],
+      });
   });
 });

@@ -3,7 +3,7 @@
  *
  *   - a `package` that is no Pangu path: a local directory, or a `.tgz` file
  *   - an `image` that is no Pangu path: a tar file
- *   - for tasks without a `package`, the files that they name, such as `map.py` in `["python3", "map.py"]`, and what these import
+ *   - for tasks without a `package`, the files that they name, such as `map.py` in `["python3", "map.py"]`, and what these import or mention
  *
  * All paths are relative to the document.
  */
@@ -20,7 +20,7 @@ import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { UsageError } from './action.ts';
-import { namedFiles } from './named-files.ts';
+import { namedFiles, type ProgramTexts } from './named-files.ts';
 import { panguStat } from './pangu-paths.ts';
 
 export interface SentArchive {
@@ -47,6 +47,8 @@ export interface PackedPrograms {
   tooLarge: string[];
   /** Scripts that the document names and that are not beside it. */
   missing: string[];
+  /** Of directories and patterns that programs mention, and whose files are not sent. */
+  warnings: string[];
 }
 
 const SCRIPT = /^[\w.-][\w./-]*\.(?:py|sh|bash|js|mjs|cjs|ts|rb|pl|awk|php|lua|R)$/;
@@ -61,7 +63,8 @@ export const isObject = (value: unknown): value is Fields => typeof value === 'o
 
 export async function packPrograms(given: unknown, directory: string, cluster: string): Promise<PackedPrograms> {
   const document = withCluster(withoutSchema(given), cluster);
-  if (!isObject(document) || !isObject(document.tasks)) return { document, archives: [], images: [], tooLarge: [], missing: [] };
+  if (!isObject(document) || !isObject(document.tasks))
+    return { document, archives: [], images: [], tooLarge: [], missing: [], warnings: [] };
   const archives: SentArchive[] = [];
   const images: SentImage[] = [];
   const add = ({ archive, digest }: Archive, names: string[]): string => {
@@ -71,7 +74,7 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
   };
 
   const tasks: [string, unknown][] = [];
-  const texts: string[] = [];
+  const texts: ProgramTexts = { commands: [], queries: [], sideInputs: sideInputsOf(document.pipes) };
   for (const [name, task] of Object.entries(document.tasks)) {
     if (!isObject(task)) {
       tasks.push([name, task]);
@@ -87,18 +90,20 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
       images.push({ path: sent.image as string, file });
     }
     tasks.push([name, sent]);
-    if (archive === undefined) texts.push(...textsOf(task.run));
+    if (archive === undefined) addTexts(task.run, texts);
   }
 
   const sent = { ...document, tasks: Object.fromEntries(tasks) };
   const isProgram = ({ bytes }: FoundEntry): boolean => bytes <= NAMED_FILE_BYTES_MAX;
-  const found = await namedFiles(texts, directory);
+  const { files: found, warnings } = await namedFiles(texts, directory);
   const tooLarge = found.filter((file) => !isProgram(file)).map(({ path }) => path);
   const files = found.filter(isProgram);
   const names = files.map(({ path }) => path);
   const missing =
-    document.programs === undefined ? texts.filter((text) => SCRIPT.test(text) && !found.some(({ path }) => path === normalize(text))) : [];
-  const packed = { archives, images, tooLarge, missing: [...new Set(missing)] };
+    document.programs === undefined
+      ? texts.commands.filter((text) => SCRIPT.test(text) && !found.some(({ path }) => path === normalize(text)))
+      : [];
+  const packed = { archives, images, tooLarge, missing: [...new Set(missing)], warnings };
   if (document.programs !== undefined || files.length === 0) return { document: sent, ...packed };
   return { document: { ...sent, programs: add(await makeArchive(directory, files), names) }, ...packed };
 }
@@ -166,11 +171,15 @@ function refuseLocal(at: string, path: string, error: Error): never {
   throw new UsageError(`${at}: ${path} cannot be read: ${error.message}`);
 }
 
-/** What a program is started with, as text. */
-function textsOf(run: unknown): string[] {
-  if (!isObject(run)) return [];
+function sideInputsOf(pipes: unknown): string[] {
+  const ends = (Array.isArray(pipes) ? pipes : []).map((pipe) => pipe?.destination?.accessPoint);
+  return ends.flatMap((end) => (typeof end === 'string' && !end.endsWith(':input') ? end.split(':').slice(1) : []));
+}
+
+function addTexts(run: unknown, { commands, queries }: ProgramTexts): void {
+  if (!isObject(run)) return;
   const { module, command, sql } = run;
-  if (typeof sql === 'string') return [sql];
-  if (typeof module === 'string') return [module.replace(/#[^#]*$/, '')];
-  return Array.isArray(command) ? command.filter((word) => typeof word === 'string') : [];
+  if (typeof sql === 'string') queries.push(sql);
+  else if (typeof module === 'string') commands.push(module.replace(/#[^#]*$/, ''));
+  else if (Array.isArray(command)) commands.push(...command.filter((word) => typeof word === 'string'));
 }

@@ -1,36 +1,89 @@
 /**
- * Finds the files that programs need: those that a command or module names, and those that these files name in turn, by an import or otherwise.
+ * Finds the files that programs need: those that a command or module names, and those that these files name in turn, by an import, a pattern or their directory.
  * It compares words with the names of files, so it needs no parser for each language. At worst a file is sent that no program opens.
  */
-import { existsSync, type Stats, statSync } from 'node:fs';
+import { existsSync, type Stats } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { delimiter, dirname, extname, join } from 'node:path';
 import { insidePath } from '../../../services/base/inside-path.ts';
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
+import { fileAt, matchingFiles } from './matching-files.ts';
+import { listsOwnDirectory, mentionedPatterns } from './mentioned-patterns.ts';
 
 /** A larger file is data, or generated. */
 const SCRIPT_BYTES_MAX = 256 * 1024;
 const SEPARATORS = /[\s;:,|&()[\]{}<>"'`=#]+/;
+/** A directory or pattern with more than this holds data or installed libraries. */
+const MATCHED_FILES_MAX = 500;
+const MATCHED_MIB_MAX = 16;
+const SOURCE_FILE = /\.(py|sh|bash|[cm]?[jt]s|rb|p[lm]|awk|php|lua|R|sql)$/;
+const SHELL_SCRIPT = /^#!.*\b(ba|da|z|k)?sh\b/;
 
-/** @returns files below `directory`, sorted by path. */
-export async function namedFiles(texts: readonly string[], directory: string): Promise<FoundEntry[]> {
+/** What tasks are started with. */
+export interface ProgramTexts {
+  /** Arguments of commands, and files of modules. */
+  commands: string[];
+  queries: string[];
+  /** The node creates files with these names, so local directories must not take their place. */
+  sideInputs: string[];
+}
+
+/** @returns files below `directory`, sorted by path, and a warning for each mention whose files are not among them */
+export async function namedFiles(
+  { commands, queries, sideInputs }: ProgramTexts,
+  directory: string,
+): Promise<{ files: FoundEntry[]; warnings: string[] }> {
   const found = new Map<string, FoundEntry>();
-  const look = (word: string, from: string, end: string): void => {
+  /** Files whose text can name other files. */
+  const sources = new Set<string>();
+  const patterns = new Set<string>();
+  const warnings: string[] = [];
+  const add = (path: string, { size, mode }: Stats, isSource: boolean): void => {
+    found.set(path, { path, kind: 'file', bytes: size, executable: (mode & 0o100) !== 0 });
+    if (isSource && size <= SCRIPT_BYTES_MAX) sources.add(path);
+  };
+  const addNamed = (word: string, from: string, end: string): void => {
     for (const name of [...fileNames(word), ...importedNames(word, end)]) {
       const path = insidePath(join(from, name));
-      const file = path === undefined || found.has(path) ? undefined : fileAt(join(directory, path));
-      if (file && !isOnPath(name)) found.set(path!, { path: path!, kind: 'file', bytes: file.size, executable: (file.mode & 0o100) !== 0 });
+      const file = path === undefined || sources.has(path) ? undefined : fileAt(join(directory, path));
+      if (file && !isOnPath(name)) add(path!, file, true);
     }
   };
-  const end = texts.includes('-m') ? '.py' : '';
-  for (const text of texts) for (const word of wordsOf(text)) look(word, '.', end);
-  // The map grows while it is read.
-  for (const { path, bytes } of found.values()) {
-    if (bytes > SCRIPT_BYTES_MAX) continue;
-    for (const word of wordsOf(await readFile(join(directory, path), 'utf8')))
-      for (const from of new Set([dirname(path), '.'])) look(word, from, extname(path));
+  const addMatching = (mention: string, from: string): void => {
+    const pattern = insidePath(join(from, mention));
+    if (pattern === undefined || patterns.has(pattern) || sideInputs.includes(pattern.split('/')[0]!)) return;
+    patterns.add(pattern);
+    const files = fewMatchingFiles(directory, pattern);
+    if (!files) warnings.push(`not sent, because it has more than ${MATCHED_FILES_MAX} files or ${MATCHED_MIB_MAX} MiB: ${pattern}`);
+    for (const { path, stats } of files ?? []) add(path, stats, SOURCE_FILE.test(path));
+  };
+  const scan = (text: string, { name, from, end, isShell }: { name: string; from: string[]; end: string; isShell: boolean }): void => {
+    for (const word of wordsOf(text)) for (const each of from) addNamed(word, each, end);
+    for (const mention of mentionedPatterns(text, isShell)) for (const each of from) addMatching(mention, each);
+    if (listsOwnDirectory(text)) warnings.push(`${name} lists its own directory, but only the files that it names are sent`);
+  };
+
+  const given = { name: 'a program', from: ['.'], end: commands.includes('-m') ? '.py' : '' };
+  for (const text of commands) scan(text, { ...given, isShell: !isOnPath(text) });
+  for (const text of queries) scan(text, { ...given, isShell: false });
+  // The set grows while it is read.
+  for (const path of sources) {
+    const text = await readFile(join(directory, path), 'utf8');
+    const isShell = /\.(ba)?sh$/.test(path) || SHELL_SCRIPT.test(text);
+    scan(text, { name: path, from: [...new Set([dirname(path), '.'])], end: extname(path), isShell });
   }
-  return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
+  return { files: [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1)), warnings };
+}
+
+/** @returns undefined if they are too many or too large */
+function fewMatchingFiles(directory: string, pattern: string): { path: string; stats: Stats }[] | undefined {
+  const files = [];
+  let bytes = 0;
+  for (const file of matchingFiles(directory, pattern)) {
+    bytes += file.stats.size;
+    if (files.push(file) > MATCHED_FILES_MAX || bytes > MATCHED_MIB_MAX * 2 ** 20) return undefined;
+  }
+  return files;
 }
 
 /** The whole text counts as well: a file name can have spaces. */
@@ -57,13 +110,4 @@ function importedNames(word: string, end: string): string[] {
 function isOnPath(name: string): boolean {
   if (/[./]/.test(name)) return false;
   return (process.env.PATH ?? '').split(delimiter).some((directory) => directory !== '' && existsSync(join(directory, name)));
-}
-
-function fileAt(path: string): Stats | undefined {
-  try {
-    const found = statSync(path);
-    return found.isFile() ? found : undefined;
-  } catch {
-    return undefined; // most words name nothing
-  }
 }

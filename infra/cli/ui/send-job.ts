@@ -37,14 +37,22 @@ export async function warnOfOldSchedule(client: Client, document: Fields): Promi
   process.stderr.write(asTyped(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${APPLY_AGAIN}\n`));
 }
 
+const NAMES_SHOWN_MAX = 20;
+
 /** @returns the document as it is submitted */
-export async function sendPrograms({ document, archives, images, tooLarge, missing }: PackedPrograms, dir: string): Promise<Fields> {
+export async function sendPrograms(
+  { document, archives, images, tooLarge, missing, warnings }: PackedPrograms,
+  dir: string,
+): Promise<Fields> {
   if (tooLarge.length > 0) process.stderr.write(`feitian: not sent, because programs have at most 16 MiB: ${tooLarge.join(', ')}\n`);
   if (missing.length > 0)
     process.stderr.write(`feitian: not beside the document: ${missing.join(', ')}. The nodes look among their own programs\n`);
+  for (const warning of warnings)
+    process.stderr.write(`feitian: ${warning}. If the task needs those files, give it a "package" or a side input\n`);
   const names = [...archives.flatMap(({ names }) => names), ...images.map(({ file }) => basename(file))];
   if (names.length > 0) {
-    process.stderr.write(`feitian: sending ${names.join(', ')} with the job\n`);
+    const more = names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : '';
+    process.stderr.write(`feitian: sending ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more} with the job\n`);
     await withPangu(dir, (pangu) => sendArchives(pangu, archives, images));
   }
   return document as Fields;

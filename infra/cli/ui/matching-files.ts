@@ -1,0 +1,57 @@
+import { readdirSync, type Stats, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasCode } from '../../../services/base/errors.ts';
+import { matcherOf } from '../../../services/pangu/client.ts';
+import { hasWildcard } from './mentioned-patterns.ts';
+
+/** Hidden files can hold secrets, such as `.env` and the keys in `.feitian`. Python's caches change whenever a program is run. */
+const isLeftOut = (name: string): boolean => name.startsWith('.') || name === '__pycache__';
+
+/**
+ * Yields the files below `root` that match a normalized relative pattern. A pattern without wildcards yields the files of the directory with that name. Links to
+ * directories are not followed by `**`.
+ */
+export function* matchingFiles(root: string, pattern: string): Generator<{ path: string; stats: Stats }> {
+  const segments = pattern.split('/');
+  if (!segments.some(isLeftOut)) yield* match(root, '.', hasWildcard(pattern) ? segments : [...segments, '**']);
+}
+
+function* match(root: string, path: string, [segment, ...rest]: string[]): ReturnType<typeof matchingFiles> {
+  if (segment === undefined) {
+    const stats = fileAt(join(root, path));
+    if (stats) yield { path, stats };
+  } else if (!hasWildcard(segment)) yield* match(root, join(path, segment), rest);
+  else if (segment === '**') {
+    yield* match(root, path, rest.length > 0 ? rest : ['*']);
+    for (const entry of entriesOf(join(root, path))) if (entry.isDirectory()) yield* match(root, join(path, entry.name), ['**', ...rest]);
+  } else {
+    const matches = matcherOrNone(segment);
+    for (const { name } of entriesOf(join(root, path))) if (matches(name)) yield* match(root, join(path, name), rest);
+  }
+}
+
+function matcherOrNone(segment: string): (name: string) => boolean {
+  try {
+    return matcherOf(segment);
+  } catch (error) {
+    if (hasCode(error, 'EINVAL')) return () => false;
+    throw error;
+  }
+}
+
+function entriesOf(directory: string): { name: string; isDirectory(): boolean }[] {
+  try {
+    return readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !isLeftOut(name));
+  } catch {
+    return []; // most words name nothing
+  }
+}
+
+export function fileAt(path: string): Stats | undefined {
+  try {
+    const found = statSync(path);
+    return found.isFile() ? found : undefined;
+  } catch {
+    return undefined; // most words name nothing
+  }
+}
