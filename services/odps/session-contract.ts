@@ -12,6 +12,8 @@ export interface SqlUser {
   may?(operation: 'read' | 'write' | 'run', resource: string): boolean;
   /** The one that the user has chosen for the next query. @default DEFAULT_GROUP */
   quotaGroup?(): string;
+  /** Whether the user has asked that the next statement be refused if it changes anything. @default false */
+  isReadOnly?(): boolean;
 }
 
 export interface ResultColumn {
@@ -45,9 +47,29 @@ export interface PrepareOptions {
   readonly runsAtOnce?: boolean | undefined;
 }
 
+export type IsolationLevel = 'read committed' | 'repeatable read' | 'serializable';
+
+export interface TransactionOptions {
+  readonly isolation: IsolationLevel;
+  /** It has only one statement, which can therefore be one that can't be rolled back. */
+  readonly isSingleStatement: boolean;
+}
+
+/** All statements of a session belong to it until it ends. They must run one after the other. */
+export interface SqlTransaction {
+  /** @returns a function that undoes all later changes */
+  savepoint(): () => void;
+  /** Ends the transaction, also if it fails. After a SqlError nothing was published. After any other error that is unknown. */
+  commit(): Promise<void>;
+  rollback(): Promise<void>;
+}
+
 export interface SqlSession {
+  /** Takes a snapshot. Outside of a transaction, each statement is committed by itself. */
+  begin(options: TransactionOptions): Promise<SqlTransaction>;
   /** Errors: SqlError, with the place in the text. The signal ends it while it looks at files. */
   prepare(sql: string, signal?: AbortSignal, options?: PrepareOptions): Promise<PreparedSql>;
+  /** Rolls back an open transaction. */
   close(): Promise<void>;
 }
 

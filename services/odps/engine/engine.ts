@@ -69,13 +69,13 @@ export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine
   });
   return {
     async open(user, seen) {
-      const session = new Session(services, user, seen);
+      const session = new Session(services, options.store, user, seen);
       sessions.add(session);
       return {
+        begin: (options) => session.begin(options),
         prepare: (sql, signal, options) => session.prepare(sql, signal, options),
         async close() {
-          sessions.delete(session);
-          await session.close();
+          await session.close().finally(() => sessions.delete(session));
         },
       };
     },

@@ -41,9 +41,7 @@ type Services = Pick<QueryServices, 'cluster' | 'database' | 'files' | 'store' |
 export async function findSources(services: Services, user: SqlUser, sql: string, target?: string): Promise<FoundSources> {
   const { database, files, store } = services;
   const statement = await readStatement(database.connection, sql, { target });
-  const found = new Finder(services, user);
-  await found.add(statement);
-  if (target !== undefined) await found.load([target]);
+  const found = await findAtOnce(services, user, statement, target === undefined ? [] : [target]);
   const stored = [...found.stored.values()];
   const changed = stored.filter(({ name }) => name === target);
   const read = [...found.names].flatMap((name) => {
@@ -75,6 +73,15 @@ export async function findSources(services: Services, user: SqlUser, sql: string
     stored,
     functions: [...found.functions.values()],
   };
+}
+
+/** A transaction can commit between two reads of the catalogue. So if views lead to further tables, all are read again together. */
+async function findAtOnce(services: Services, user: SqlUser, statement: Statement, known: readonly string[]): Promise<Finder> {
+  const found = new Finder(services, user);
+  await found.load([...known, ...statement.names.map(catalogueName)]);
+  const { size } = found.stored;
+  await found.add(statement);
+  return found.stored.size === size ? found : findAtOnce(services, user, statement, [...found.stored.keys()]);
 }
 
 /** Collects what statements name. A view is a statement too. */
@@ -120,7 +127,6 @@ class Finder {
     }
   }
 
-  /** Those of one statement all at once, so that they are of one moment. */
   async load(names: readonly string[]): Promise<void> {
     const missing = names.filter((name) => !this.stored.has(name));
     for (const table of missing.length > 0 ? await this.#services.store.read(missing) : []) {

@@ -6,8 +6,18 @@ import { SqlError } from '../contract.ts';
 import type { Change } from '../core/change.ts';
 import { readChange } from '../core/read-change.ts';
 import { type Explanation, readExplain } from '../core/read-explain.ts';
-import type { PreparedSql, PrepareOptions, SqlAnswer, SqlSession, SqlUser } from '../session-contract.ts';
+import { readListing } from '../core/read-listing.ts';
+import type {
+  PreparedSql,
+  PrepareOptions,
+  SqlAnswer,
+  SqlSession,
+  SqlTransaction,
+  SqlUser,
+  TransactionOptions,
+} from '../session-contract.ts';
 import type { AskedQuery, StagesSeen } from '../stages/run-stages.ts';
+import { SessionStore } from '../store/session-store.ts';
 import type { TableStore } from '../store/table-store.ts';
 import { prepareChange } from './changes/prepare-change.ts';
 import { sqlErrorOf } from './errors.ts';
@@ -36,22 +46,44 @@ export interface Runs {
 /** One client. Its queries are independent of each other, so several of them can be read at the same time. */
 export class Session implements SqlSession {
   readonly #services: () => Promise<QueryServices>;
+  readonly #tables: SessionStore;
   readonly #user: SqlUser;
   readonly #seen: StagesSeen | undefined;
   readonly #closing = new AbortController();
   /** All that have something on disk or in memory. */
   readonly #open = new Set<OpenQuery>();
   readonly #working = new Set<Promise<unknown>>();
+  /** Counts this session's changes and the ends of its transactions. What was looked up before one of them may be out of date. */
+  #epoch = 0;
+  #isSingleStatement = false;
 
   /** @param services opens DuckDB if it is not open */
-  constructor(services: () => Promise<QueryServices>, user: SqlUser, seen?: StagesSeen) {
-    this.#services = services;
+  constructor(services: () => Promise<QueryServices>, store: TableStore, user: SqlUser, seen?: StagesSeen) {
+    this.#tables = new SessionStore(store);
+    this.#services = async () => ({ ...(await services()), store: this.#tables.store });
     this.#user = user;
     this.#seen = seen;
   }
 
+  async begin({ isolation, isSingleStatement }: TransactionOptions): Promise<SqlTransaction> {
+    const transaction = await this.#tables.begin(isolation);
+    this.#isSingleStatement = isSingleStatement;
+    return {
+      savepoint: () => {
+        const restore = transaction.savepoint();
+        return () => this.#changing(restore);
+      },
+      // No signal interrupts a commit, so it is never reported as cancelled.
+      commit: async () => {
+        if (this.#closing.signal.aborted) throw new SqlError('Cancelled', 'the transaction was rolled back, because the server stops');
+        await this.#tracked(this.#changing(() => this.#tables.commit()));
+      },
+      rollback: () => this.#tracked(this.#changing(() => this.#tables.rollback())),
+    };
+  }
+
   prepare(sql: string, signal?: AbortSignal, { runsAtOnce = false }: PrepareOptions = {}): Promise<PreparedSql> {
-    return this.#during(signal, async (signal) => {
+    return this.#statement(signal, async (signal) => {
       const preparing = { signal, runsAtOnce };
       const explanation = readExplain(sql);
       if (explanation) return this.#prepareQuery(explanation.query, preparing, explanation);
@@ -65,6 +97,7 @@ export class Session implements SqlSession {
     // DuckDB must have let go of a connection before it is closed.
     await Promise.allSettled(this.#working);
     await Promise.all([...this.#open].map((query) => this.#close(query)));
+    await this.#tables.rollback();
   }
 
   /** @param explanation if the query is only explained */
@@ -77,7 +110,7 @@ export class Session implements SqlSession {
       parameters: first.parameters,
       columns,
       run: (values, signal) =>
-        this.#during(signal, async (signal) => {
+        this.#statement(signal, async (signal) => {
           const query = await run(values, signal);
           const answer = await resultOf(query, explanation ? columns : query.columns, signal);
           return { ...answer, ...(explanation ? { command: 'EXPLAIN' } : {}), rows: this.#closingAfter(query, answer.rows, signal) };
@@ -102,8 +135,33 @@ export class Session implements SqlSession {
       ...prepared,
       columns: [],
       run: (values, signal) =>
-        this.#during(signal, async (signal) => ({ columns: [], rows: noRows(), ...(await prepared.run(values, signal)) })),
+        this.#statement(signal, async (signal) => {
+          this.#checkAllowed(change);
+          try {
+            return { columns: [], rows: noRows(), ...(await prepared.run(values, signal)) };
+          } finally {
+            this.#epoch++;
+            if (!this.#tables.transaction) await this.#tables.rollback();
+          }
+        }),
     };
+  }
+
+  #checkAllowed({ kind }: Change): void {
+    if (this.#user.isReadOnly?.()) throw new SqlError('ReadOnly', `cannot execute ${kind.toUpperCase()} in a read-only transaction`);
+    if (kind !== 'copy to' || !this.#tables.transaction || this.#isSingleStatement) return;
+    throw new SqlError(
+      'NotTransactional',
+      "copy to a file can't run inside a transaction, because a rollback could not take the file back",
+      {
+        details: { hint: 'Send it as a statement of its own, with autocommit on.' },
+      },
+    );
+  }
+
+  #changing<T>(change: () => T): T {
+    this.#epoch++;
+    return change();
   }
 
   /** The first run uses what was looked up to describe the query, unless a table has changed. Later ones look again. */
@@ -115,12 +173,14 @@ export class Session implements SqlSession {
   ): Promise<Runs> {
     let types: AskedTypes = {};
     const open = (signal: AbortSignal) => this.#openQuery(sql, types, signal, options);
+    const epoch = this.#epoch;
     const first = await open(signal);
     let ready: OpenQuery | undefined = first;
-    // Nothing tells whether items of OTS have changed since.
-    const mayBeOld = !runsAtOnce && first.tables.some(isOfOts);
+    // Nothing tells whether items of OTS or a listing have changed since.
+    const mayBeOld = !runsAtOnce && (first.tables.some(isOfOts) || readListing(sql) !== undefined);
     const run = async (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery> => {
       try {
+        this.#tables.transaction?.addReads(query.stored);
         await runOne(query, values, signal);
         return query;
       } catch (error) {
@@ -137,7 +197,7 @@ export class Session implements SqlSession {
       run: async (values, signal) => {
         const query = ready;
         ready = undefined;
-        const isPresent = query && !mayBeOld && (await isCurrent(query, (await this.#services()).store));
+        const isPresent = query && !mayBeOld && epoch === this.#epoch && (await isCurrent(query, this.#tables.store));
         if (query && !isPresent) await this.#close(query);
         if (query && isPresent) {
           try {
@@ -203,20 +263,29 @@ export class Session implements SqlSession {
     if (this.#open.delete(query)) await query.close();
   }
 
+  /** Prepares or runs a statement. */
+  #statement<T>(asked: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#during(asked, async (signal) => {
+      await this.#tables.transaction?.startStatement();
+      return work(signal);
+    });
+  }
+
   /** Ends the work when the caller or the session does. */
   async #during<T>(asked: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const signal = asked ? AbortSignal.any([asked, this.#closing.signal]) : this.#closing.signal;
-    let working: Promise<T> | undefined;
     try {
       signal.throwIfAborted();
-      working = work(signal);
-      this.#working.add(working);
-      return await working;
+      return await this.#tracked(work(signal));
     } catch (error) {
       throw explained(error, signal);
-    } finally {
-      if (working) this.#working.delete(working);
     }
+  }
+
+  /** `close` waits for it. */
+  #tracked<T>(working: Promise<T>): Promise<T> {
+    this.#working.add(working);
+    return working.finally(() => this.#working.delete(working));
   }
 }
 

@@ -195,8 +195,9 @@ const MACROS: Readonly<Record<string, string>> = {
   to_regtype: `(given) as coalesce(try_cast(given as bigint),
     (select min(t.oid) from pg_type t where t.typname = given::varchar or format_type(t.oid, null) = given::varchar))`,
   to_regnamespace: `(given) as coalesce(try_cast(given as bigint), (select min(n.oid) from pg_namespace n where n.nspname = given::varchar))`,
-  // A function can't change settings here. asyncpg calls it for this one, which has no effect.
-  set_config: `(setting, new_value, is_local) as case when setting = 'jit' then new_value else error('set_config is not supported: use set') end`,
+  // A function can't change settings here. asyncpg calls it to switch off `jit`, which is off already.
+  set_config: `(setting, new_value, is_local) as case when current_setting(setting) = new_value then new_value
+    else error('set_config can''t change a setting here: use set or set local') end`,
   is_item: '(item, list) as coalesce(list_contains(list, item), false)',
   // The catalogue has no keys whose columns it could number.
   information_schema__pg_expandarray: '(list) as {x: null::bigint, n: null::bigint}',

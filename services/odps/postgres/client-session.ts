@@ -9,24 +9,18 @@ import { readsCatalogueTable } from './catalogue-query.ts';
 import type { CopyOptions } from './copy-options.ts';
 import { Cursors } from './cursors.ts';
 import { type EngineStatement, prepareInEngine, type StatementText } from './engine-statement.ts';
+import { SERVER_VERSION } from './known-settings.ts';
 import { OpenRows } from './open-rows.ts';
 import { type Command, parseCommand } from './parse-command.ts';
 import { PostgresError } from './postgres-error.ts';
 import { postgresType } from './postgres-types.ts';
 import { type OutputColumn, outputColumn } from './result-values.ts';
-import { Savepoints } from './savepoints.ts';
-import type { TransactionState } from './server-messages.ts';
 import { SessionCatalogue } from './session-catalogue.ts';
-import { SERVER_VERSION, type SessionSettings } from './session-settings.ts';
-
-const METHODS = { savepoint: 'add', release: 'release', 'rollback to': 'returnTo' } as const;
+import type { SessionSettings } from './session-settings.ts';
+import { TransactionBlock } from './transaction-block.ts';
 
 /** The code of an error that says so. */
 const UNKNOWN_TABLE = '42P01';
-const STAYS = new PostgresError({ sqlState: '01000' }, 'what the transaction has changed stays changed', {
-  detail: 'Each change is made for good at once.',
-  hint: 'The rows of the last day can still be read: "show versions t", and "from t at (version => 3)".',
-});
 const OIDS = postgresType('_oid');
 
 export interface ClientSessionOptions {
@@ -45,38 +39,31 @@ export class ClientSession {
   readonly #options: ClientSessionOptions;
   readonly #catalogue: SessionCatalogue;
   readonly #cursors = new Cursors();
-  #state: TransactionState = 'I';
-  readonly #savepoints = new Savepoints();
+  readonly transaction: TransactionBlock;
 
   constructor(options: ClientSessionOptions) {
     this.#options = options;
-    const { engine, user, database, settings } = options;
-    this.#catalogue = new SessionCatalogue(engine, { user, database, version: SERVER_VERSION, settings: settings.all() });
-  }
-
-  get state(): TransactionState {
-    return this.#state;
-  }
-
-  /** After an error, a transaction accepts nothing but its end. */
-  fail(): void {
-    if (this.#state === 'T') this.#state = 'E';
+    const { engine, user, database, settings, warn } = options;
+    this.transaction = new TransactionBlock({ engine, settings, cursors: this.#cursors, warn });
+    this.#catalogue = new SessionCatalogue(engine, { user, database, version: SERVER_VERSION }, () => settings.all());
   }
 
   async prepare(text: Omit<StatementText, 'edits'>): Promise<Statement> {
     const command = parseCommand(text.tokens);
-    this.#checkState(command);
+    await this.#admit(command);
     const statement = await this.#prepareCommand(command, text);
     const run: Statement['run'] = async (values, signal) => {
-      this.#checkState(command);
+      await this.#admit(command);
       return statement.run(values, signal);
     };
     return { ...statement, run };
   }
 
-  #checkState({ kind }: Command): void {
-    if (this.#state !== 'E' || ['commit', 'rollback', 'rollback to'].includes(kind)) return;
-    throw new PostgresError('failedTransaction', 'current transaction is aborted, commands ignored until end of transaction block');
+  /** Comes before a statement is prepared, and before each of its runs. */
+  async #admit({ kind }: Command): Promise<void> {
+    if (this.transaction.status === 'E' && !['commit', 'rollback', 'rollback to'].includes(kind))
+      throw new PostgresError('failedTransaction', 'current transaction is aborted, commands ignored until end of transaction block');
+    if (['engine', 'copy', 'declare'].includes(kind)) await this.transaction.takeSnapshot();
   }
 
   async #prepareCommand(command: Command, text: Omit<StatementText, 'edits'>): Promise<Statement> {
@@ -90,9 +77,10 @@ export class ClientSession {
       case 'fetch':
         return ownStatement(() => this.#cursors.fetch(command), command.moves ? [] : this.#cursors.get(command.name).answer.columns);
       case 'show': {
-        const rows = command.name === 'all' ? this.#options.settings.all() : [[this.#options.settings.get(command.name)]];
+        const { settings } = this.#options;
+        const rows = (): string[][] => (command.name === 'all' ? settings.all() : [[settings.get(command.name)]]);
         const columns = command.name === 'all' ? textColumns('name', 'setting') : textColumns(command.name);
-        return ownStatement(async () => ({ columns, rows: rowsOf(rows), tag: () => 'SHOW' }), columns);
+        return ownStatement(async () => ({ columns, rows: rowsOf(rows()), tag: () => 'SHOW' }), columns);
       }
       default:
         return ownStatement(async () => done(await this.#run(command)));
@@ -104,7 +92,7 @@ export class ClientSession {
     return this.#cursors.get(name).answer.columns;
   }
 
-  /** Ends portals and their queries when the client is done with them. */
+  /** Ends the queries of cursors, and rolls back an open transaction. */
   async close(): Promise<void> {
     await this.#cursors.closeAll();
     await this.#catalogue.close();
@@ -115,7 +103,7 @@ export class ClientSession {
   async #prepareQuery(text: Omit<StatementText, 'edits'>, edits: readonly Edit[] = []): Promise<Statement> {
     if (this.#catalogue.knows(text.tokens)) {
       try {
-        const catalogueEdits = await this.#catalogue.edit(text.tokens);
+        const catalogueEdits = this.#catalogue.edit(text.tokens);
         return this.#toStatement(await prepareInEngine(this.#catalogue, { ...text, edits: [...edits, ...catalogueEdits] }), text.tokens);
       } catch (error) {
         if ((error as PostgresError).sqlState !== UNKNOWN_TABLE) throw error;
@@ -136,10 +124,6 @@ export class ClientSession {
       columns: prepared.columns.map(toOutput),
       run: async (values, signal) => {
         const answer = await prepared.run(values, signal);
-        if (!['SELECT', 'EXPLAIN'].includes(answer.command)) {
-          this.#savepoints.addChange();
-          this.#catalogue.refresh();
-        }
         for (const note of answer.notes ?? []) this.#options.warn(new PostgresError('successfulCompletion', note), 'NOTICE');
         return { columns: answer.columns.map(toOutput), rows: new OpenRows(answer.rows), tag: (count) => tagOf(answer, count) };
       },
@@ -156,15 +140,15 @@ export class ClientSession {
   }
 
   async #prepareCursor(text: Omit<StatementText, 'edits'>, { name, hold }: { name: string; hold: boolean }): Promise<Statement> {
-    if (!hold && this.#state === 'I') {
-      throw new PostgresError('noActiveTransaction', 'DECLARE CURSOR can only be used in transaction blocks', {
-        hint: 'Use begin first, or declare the cursor with hold.',
-      });
-    }
     const statement = await this.#prepareQuery(text);
     const run = async (values: readonly DuckDBValue[], signal: AbortSignal): Promise<Answer> => {
+      if (!hold && !this.transaction.isBlock) {
+        throw new PostgresError('noActiveTransaction', 'DECLARE CURSOR can only be used in transaction blocks', {
+          hint: 'Use begin first, or declare the cursor with hold.',
+        });
+      }
       this.#cursors.checkNew(name);
-      this.#cursors.add(name, { answer: await statement.run(values, signal), hold, isNew: this.#state !== 'I' });
+      this.#cursors.add(name, { answer: await statement.run(values, signal), hold, isNew: true });
       return done('DECLARE CURSOR');
     };
     return { ...statement, columns: [], run };
@@ -172,26 +156,28 @@ export class ClientSession {
 
   /** Returns what was done. */
   async #run(command: Exclude<Command, { kind: 'engine' | 'copy' | 'declare' | 'fetch' | 'show' }>): Promise<string> {
+    const { transaction } = this;
     switch (command.kind) {
       case 'begin':
-        if (this.#state !== 'I') this.#options.warn(new PostgresError('activeTransaction', 'there is already a transaction in progress'));
-        this.#state = 'T';
-        this.#savepoints.clear();
-        return 'BEGIN';
+        transaction.begin();
+        for (const [name, value] of command.modes) transaction.set(name, value, true);
+        return command.tag;
       case 'commit':
       case 'rollback':
-        return this.#endTransaction(command.kind);
+        return (await transaction.end(command.kind, command.chains)).toUpperCase();
       case 'savepoint':
       case 'release':
+        transaction[command.kind](command.name);
+        return command.kind.toUpperCase();
       case 'rollback to':
-        if (this.#state === 'I')
-          throw new PostgresError('noActiveTransaction', `${command.kind.toUpperCase()} can only be used in transaction blocks`);
-        if (this.#savepoints[METHODS[command.kind]](command.name)) this.#options.warn(STAYS);
-        this.#state = 'T';
-        return command.kind === 'rollback to' ? 'ROLLBACK' : command.kind.toUpperCase();
+        await transaction.rollbackTo(command.name);
+        return 'ROLLBACK';
       case 'set':
-        await this.#set(command.name, command.value);
+        for (const [name, value] of command.assignments) transaction.set(name, value, command.isLocal);
         return command.tag;
+      case 'reset all':
+        this.#options.settings.resetAll();
+        return 'RESET';
       case 'discard':
         return this.#discard(command.what);
       case 'deallocate':
@@ -208,33 +194,13 @@ export class ClientSession {
     }
   }
 
-  async #endTransaction(wanted: 'commit' | 'rollback'): Promise<string> {
-    const action = this.#state === 'E' ? 'rollback' : wanted;
-    if (this.#state === 'I') {
-      this.#options.warn(new PostgresError('noActiveTransaction', 'there is no transaction in progress'));
-    }
-    await this.#cursors.endTransaction(action);
-    if (action === 'rollback' && this.#savepoints.hasChanges) this.#options.warn(STAYS);
-    this.#savepoints.clear();
-    this.#state = 'I';
-    return action.toUpperCase();
-  }
-
-  async #set(name: string, value: string | undefined): Promise<void> {
-    const { settings } = this.#options;
-    if (name === 'all') {
-      for (const each of settings.changed()) await this.#set(each, undefined);
-      return;
-    }
-    settings.set(name, value);
-  }
-
   async #discard(what: string): Promise<string> {
     if (what === 'all') {
-      if (this.#state !== 'I') throw new PostgresError('activeTransaction', 'DISCARD ALL cannot run inside a transaction block');
+      if (this.transaction.status !== 'I' || this.transaction.hasSnapshot)
+        throw new PostgresError('activeTransaction', 'DISCARD ALL cannot run inside a transaction block');
       await this.#cursors.closeAll();
       this.#options.deallocate(undefined);
-      await this.#set('all', undefined);
+      this.#options.settings.resetAll();
     }
     return `DISCARD ${what.toUpperCase()}`;
   }

@@ -1,5 +1,5 @@
 import type { DuckDBValue } from '@duckdb/node-api';
-import { splitStatements, sqlTokens } from '../core/sql-tokens.ts';
+import { splitStatements, sqlTokens, type Token } from '../core/sql-tokens.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
 import type { SqlEngine, SqlUser } from '../session-contract.ts';
 import type { Answer, Statement } from './answer.ts';
@@ -8,9 +8,11 @@ import { type ClientMessage, type Formats, readClientMessage } from './client-me
 import { ClientSession } from './client-session.ts';
 import { toPostgresError } from './engine-error.ts';
 import type { Inbox } from './inbox.ts';
+import { QUOTA_GROUP } from './known-settings.ts';
+import type { Frame } from './message-frames.ts';
 import type { Outbox } from './outbox.ts';
 import { parameterValue } from './parameters.ts';
-import { PostgresError } from './postgres-error.ts';
+import { PostgresError, SQL_STATES } from './postgres-error.ts';
 import { sendCopy, sendRows } from './send-rows.ts';
 import {
   formatOf,
@@ -25,7 +27,7 @@ import {
   writeParseComplete,
   writeReady,
 } from './server-messages.ts';
-import { QUOTA_GROUP, SessionSettings } from './session-settings.ts';
+import { SessionSettings } from './session-settings.ts';
 
 /** A statement with its parameters. Undefined stands for a text without a statement. */
 interface Portal {
@@ -34,6 +36,12 @@ interface Portal {
   readonly formats: Formats;
   answer?: Answer;
 }
+
+/** What ends an idle connection, outside and inside of a transaction. */
+const IDLE = {
+  outside: { setting: 'idle_session_timeout', state: 'idleSession' },
+  inside: { setting: 'idle_in_transaction_session_timeout', state: 'idleInTransaction' },
+} as const;
 
 export interface ConnectionOptions {
   readonly inbox: Inbox;
@@ -70,12 +78,11 @@ export class Connection {
     options: ConnectionOptions,
   ): Promise<Connection> {
     const { outbox, measure } = options;
-    let isStarted = false;
-    const settings = new SessionSettings(user.name, (name, value) => isStarted && writeParameterStatus(outbox, name, value));
-    settings.start(parameters);
+    const settings = new SessionSettings(user.name);
+    for (const warning of settings.start(parameters)) writeError(outbox, warning, 'WARNING');
     const session = new ClientSession({
       engine: await engine
-        .open({ ...user, quotaGroup: () => settings.get(QUOTA_GROUP) })
+        .open({ ...user, quotaGroup: () => settings.get(QUOTA_GROUP), isReadOnly: () => settings.get('transaction_read_only') === 'on' })
         .catch((error) => Promise.reject(toPostgresError(error))),
       measure,
       user: user.name,
@@ -87,8 +94,7 @@ export class Connection {
       },
     });
     const connection = new Connection(options, session, settings);
-    isStarted = true;
-    settings.report();
+    connection.#reportSettings();
     return connection;
   }
 
@@ -106,16 +112,17 @@ export class Connection {
 
   /** Until the client leaves or the server stops. */
   async serve(): Promise<void> {
-    const { inbox, outbox, messageBytesMax } = this.#options;
-    writeReady(outbox, this.#session.state);
-    await outbox.flush();
+    const { outbox } = this.#options;
+    await this.#ready();
+    let ahead: ClientMessage | undefined;
     while (!this.#isStopping) {
-      const frame = await inbox.next(true, messageBytesMax);
-      const message = frame && readClientMessage(frame.type, frame.body);
-      if (!message || message.kind === 'terminate') return;
+      const message: ClientMessage = ahead ?? (await this.#receive());
+      if (message.kind === 'terminate') return;
+      // Only the next message tells whether a statement is the last of its transaction. No client can expect an answer before it has sent one.
+      ahead = message.kind === 'execute' && !this.#isSkipping ? await this.#receive() : undefined;
       if (this.#isSkipping && message.kind !== 'sync') continue;
       this.#isBusy = true;
-      await this.#answer(message);
+      await this.#answer(message, ahead?.kind === 'sync');
       // Between messages of the extended protocol, a client still waits for its answer.
       this.#isBusy = message.kind !== 'sync' && message.kind !== 'query';
     }
@@ -128,38 +135,65 @@ export class Connection {
     await this.#session.close();
   }
 
-  async #answer(message: ClientMessage): Promise<void> {
+  async #receive(): Promise<ClientMessage> {
+    const { inbox, messageBytesMax } = this.#options;
+    const { setting, state } = IDLE[this.#session.transaction.status === 'I' ? 'outside' : 'inside'];
+    const timeoutMs = this.#isBusy ? 0 : this.#settings.timeoutMs(setting);
+    let timer: NodeJS.Timeout | undefined;
+    const frame = await new Promise<Frame | undefined>((resolve, reject) => {
+      if (timeoutMs > 0) timer = setTimeout(() => reject(new PostgresError(state, `terminating connection due to ${setting}`)), timeoutMs);
+      inbox.next(true, messageBytesMax).then(resolve, reject);
+    }).finally(() => clearTimeout(timer));
+    return frame ? readClientMessage(frame.type, frame.body) : { kind: 'terminate' };
+  }
+
+  /** @param isLast a sync follows */
+  async #answer(message: ClientMessage, isLast: boolean): Promise<void> {
     const { outbox } = this.#options;
-    const timeoutMs = this.#settings.statementMsMax;
-    const late = (): void => this.cancel(new PostgresError('queryCancelled', 'canceling statement due to statement timeout'));
-    const timer = timeoutMs > 0 ? setTimeout(late, timeoutMs) : undefined;
+    const { transaction } = this.#session;
     try {
-      await this.#handle(message);
+      await (message.kind === 'query' ? this.#query(message.sql) : this.#timed(() => this.#handle(message, isLast)));
     } catch (error) {
-      const isCancelled = this.#abort.signal.aborted;
-      const shown = isCancelled ? this.#abort.signal.reason : toPostgresError(error);
+      const found = toPostgresError(error);
+      // A cancellation would tell the client that nothing was stored.
+      const isCancelled = this.#abort.signal.aborted && found.sqlState !== SQL_STATES.commitOutcomeUnknown;
+      const shown = isCancelled ? this.#abort.signal.reason : found;
       if (shown.sqlState === '08P01') throw shown;
-      this.#session.fail();
+      await transaction.fail();
       writeError(outbox, shown);
       this.#isSkipping = message.kind !== 'query';
       // A client may wait for its answer before it sends a sync.
       await outbox.flush();
     } finally {
-      clearTimeout(timer);
       if (this.#abort.signal.aborted) this.#abort = new AbortController();
     }
     if (message.kind !== 'query' && message.kind !== 'sync') return message.kind === 'flush' ? outbox.flush() : outbox.flushIfLong();
     this.#isSkipping = false;
     // Without a transaction, portals end here.
-    if (this.#session.state === 'I') await this.#closePortals();
-    writeReady(outbox, this.#session.state);
+    if (transaction.status === 'I') await this.#closePortals();
+    await this.#ready();
+  }
+
+  async #ready(): Promise<void> {
+    const { outbox } = this.#options;
+    this.#reportSettings();
+    writeReady(outbox, this.#session.transaction.status);
     await outbox.flush();
   }
 
-  async #handle(message: ClientMessage): Promise<void> {
+  #reportSettings(): void {
+    for (const [name, value] of this.#settings.takeReports()) writeParameterStatus(this.#options.outbox, name, value);
+  }
+
+  async #timed(work: () => Promise<void>): Promise<void> {
+    const timeoutMs = this.#settings.timeoutMs('statement_timeout');
+    const late = (): void => this.cancel(new PostgresError('queryCancelled', 'canceling statement due to statement timeout'));
+    const timer = timeoutMs > 0 ? setTimeout(late, timeoutMs) : undefined;
+    await work().finally(() => clearTimeout(timer));
+  }
+
+  async #handle(message: ClientMessage, isLast: boolean): Promise<void> {
     switch (message.kind) {
-      case 'query':
-        return this.#query(message.sql);
       case 'parse':
         return this.#parse(message);
       case 'bind':
@@ -167,7 +201,9 @@ export class Connection {
       case 'describe':
         return this.#describe(message);
       case 'execute':
-        return this.#execute(message.portal, message.rowsMax);
+        return this.#execute(message.portal, message.rowsMax, isLast);
+      case 'sync':
+        return this.#session.transaction.commitImplicit();
       case 'close':
         if (message.what === 'portal') await this.#closePortal(message.name);
         else this.#deallocate(message.name);
@@ -179,28 +215,33 @@ export class Connection {
     }
   }
 
-  /** Several statements can be in one text. The first error ends them. */
+  /** Several statements can be in one text. They are one transaction, and the first error ends them. */
   async #query(sql: string): Promise<void> {
-    const { outbox } = this.#options;
     const statements = splitStatements(sqlTokens(sql));
-    if (statements.length === 0) return writeEmptyQuery(outbox);
-    for (const tokens of statements) {
-      const statement = await this.#session.prepare({ original: sql, tokens, types: [], signal: this.#abort.signal, runsAtOnce: true });
+    if (statements.length === 0) writeEmptyQuery(this.#options.outbox);
+    for (const tokens of statements) await this.#timed(() => this.#runSimple(sql, tokens, tokens === statements.at(-1)));
+    await this.#session.transaction.commitImplicit();
+  }
+
+  async #runSimple(sql: string, tokens: readonly Token[], isLast: boolean): Promise<void> {
+    const { outbox } = this.#options;
+    const { transaction } = this.#session;
+    transaction.startStatement(isLast);
+    const statement = await this.#session.prepare({ original: sql, tokens, types: [], signal: this.#abort.signal, runsAtOnce: true });
+    try {
+      if (statement.parameters.length > 0) throw new PostgresError({ sqlState: '42P02' }, 'there is no parameter $1');
+      const answer = await statement.run([], this.#abort.signal);
       try {
-        if (statement.parameters.length > 0) throw new PostgresError({ sqlState: '42P02' }, 'there is no parameter $1');
-        const answer = await statement.run([], this.#abort.signal);
-        try {
-          if (answer.copy) await sendCopy(outbox, answer);
-          else {
-            if (answer.columns.length > 0) writeColumns(outbox, answer.columns, []);
-            await sendRows(outbox, answer, [], Number.POSITIVE_INFINITY);
-          }
-        } finally {
-          await answer.rows.close();
-        }
+        if (answer.copy) return await sendCopy(outbox, answer);
+        if (answer.columns.length > 0) writeColumns(outbox, answer.columns, []);
+        // A failed commit takes the place of the last answer.
+        else if (isLast) await transaction.commitImplicit();
+        await sendRows(outbox, answer, [], Number.POSITIVE_INFINITY);
       } finally {
-        statement.close();
+        await answer.rows.close();
       }
+    } finally {
+      statement.close();
     }
   }
 
@@ -249,10 +290,11 @@ export class Connection {
     else writeNoData(outbox);
   }
 
-  async #execute(name: string, rowsMax: number): Promise<void> {
+  async #execute(name: string, rowsMax: number, isLast: boolean): Promise<void> {
     const { outbox } = this.#options;
     const portal = this.#portal(name);
     if (!portal.statement) return writeEmptyQuery(outbox);
+    this.#session.transaction.startStatement(isLast);
     portal.answer ??= await asDescribed(await portal.statement.run(portal.values, this.#abort.signal), portal.statement.columns);
     if (portal.answer.copy) await sendCopy(outbox, portal.answer);
     else await sendRows(outbox, portal.answer, portal.formats, rowsMax || Number.POSITIVE_INFINITY);

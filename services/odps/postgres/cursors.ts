@@ -56,6 +56,14 @@ export class Cursors {
     for (const name of this.#cursors.keys()) await this.close(name);
   }
 
+  /** @returns a function that closes all cursors that are declared later */
+  savepoint(): () => Promise<void> {
+    const earlier = new Set(this.#cursors.values());
+    return async () => {
+      for (const [name, cursor] of this.#cursors) if (!earlier.has(cursor)) await this.close(name);
+    };
+  }
+
   /** Closes those that do not stay after the transaction. */
   async endTransaction(action: 'commit' | 'rollback'): Promise<void> {
     for (const [name, cursor] of this.#cursors) {

@@ -14,6 +14,9 @@ const STATES: Readonly<Record<SqlCode, string>> = {
   TableExists: '42P07',
   UnknownState: SQL_STATES.undefinedObject,
   Conflict: '40001',
+  TransactionConflict: '40001',
+  NotTransactional: SQL_STATES.activeTransaction,
+  ReadOnly: '25006',
   SourceUnavailable: '58030',
 };
 
@@ -32,6 +35,7 @@ const STATES_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [/Duplicate key|violates (unique|primary key)/i, '23505'],
   [/NOT NULL constraint/i, '23502'],
   [/^Constraint Error/i, '23000'],
+  [/set_config can't change/, SQL_STATES.featureNotSupported],
   [/^Out of Memory/i, '53200'],
   [/^(INTERRUPT|Interrupt)/, SQL_STATES.queryCancelled],
 ];

@@ -3,13 +3,17 @@ import { type Refuse, TokenReader } from '../core/token-reader.ts';
 import { type CopyOptions, readCopyOptions } from './copy-options.ts';
 import { PostgresError } from './postgres-error.ts';
 
+/** Without a value: back to what it was at the start. */
+export type Assignment = readonly [name: string, value: string | undefined];
+
 /** What the server does itself. All other statements are for the engine. */
 export type Command =
   | { readonly kind: 'engine' }
-  | { readonly kind: 'begin' | 'commit' | 'rollback' }
+  | { readonly kind: 'begin'; readonly modes: readonly Assignment[]; readonly tag: 'BEGIN' | 'START TRANSACTION' }
+  | { readonly kind: 'commit' | 'rollback'; readonly chains: boolean }
   | { readonly kind: 'savepoint' | 'release' | 'rollback to'; readonly name: string }
-  /** Without a value: back to what it was at the start. */
-  | { readonly kind: 'set'; readonly name: string; readonly value: string | undefined; readonly tag: 'SET' | 'RESET' }
+  | { readonly kind: 'set'; readonly assignments: readonly Assignment[]; readonly isLocal: boolean; readonly tag: 'SET' | 'RESET' }
+  | { readonly kind: 'reset all' }
   | { readonly kind: 'show'; readonly name: string }
   | { readonly kind: 'discard'; readonly what: string }
   /** Without a name: all. */
@@ -26,21 +30,31 @@ const ENGINE: Command = { kind: 'engine' };
 
 /** By the first word of the statement. */
 const PARSERS: Readonly<Record<string, Parse>> = {
-  begin: (reader) => transaction(reader, 'begin'),
+  begin: (reader) => {
+    if (!reader.accept('work')) reader.accept('transaction');
+    return { kind: 'begin', modes: transactionModes(reader), tag: 'BEGIN' };
+  },
   start: (reader) => {
     reader.expect('transaction');
-    return transaction(reader, 'begin');
+    return { kind: 'begin', modes: transactionModes(reader), tag: 'START TRANSACTION' };
   },
-  commit: (reader) => transaction(reader, 'commit'),
-  end: (reader) => transaction(reader, 'commit'),
-  rollback: (reader) => transaction(reader, 'rollback'),
-  abort: (reader) => transaction(reader, 'rollback'),
+  commit: (reader) => transactionEnd(reader, 'commit'),
+  end: (reader) => transactionEnd(reader, 'commit'),
+  rollback: (reader) => transactionEnd(reader, 'rollback'),
+  abort: (reader) => transactionEnd(reader, 'rollback'),
   savepoint: (reader) => savepoint(reader, 'savepoint'),
   release: (reader) => savepoint(reader, 'release'),
   set: parseSet,
-  reset: (reader) => ({ kind: 'set', name: settingName(reader), value: undefined, tag: 'RESET' }),
+  reset: (reader) => {
+    const name = settingName(reader);
+    reader.end();
+    return name === 'all' ? { kind: 'reset all' } : { kind: 'set', assignments: [[name, undefined]], isLocal: false, tag: 'RESET' };
+  },
   show: parseShow,
-  discard: (reader) => ({ kind: 'discard', what: reader.name() }),
+  discard: (reader) => {
+    if (!reader.sees('all', 'plans', 'sequences', 'temp', 'temporary')) reader.fail('all, plans, sequences or temp');
+    return { kind: 'discard', what: reader.name() };
+  },
   deallocate: (reader) => {
     reader.accept('prepare');
     return { kind: 'deallocate', name: allOrName(reader) };
@@ -63,12 +77,35 @@ const refuse: Refuse = (message, at) => {
   throw new PostgresError('syntaxError', message, at && { position: at.start + 1 });
 };
 
-/** Isolation levels and the like are accepted: the engine has only the strictest. */
-function transaction(reader: TokenReader, kind: 'begin' | 'commit' | 'rollback'): Command {
+function transactionEnd(reader: TokenReader, kind: 'commit' | 'rollback'): Command {
   if (!reader.accept('work')) reader.accept('transaction');
   if (kind === 'rollback' && reader.accept('to')) return savepoint(reader, 'rollback to');
   if (reader.accept('prepared')) throw new PostgresError('featureNotSupported', 'prepared transactions are not supported');
-  return { kind };
+  const chains = !reader.accept('and', 'no', 'chain') && reader.accept('and', 'chain');
+  reader.end();
+  return { kind, chains };
+}
+
+const MODES: Readonly<Record<string, Assignment>> = {
+  'isolation level serializable': ['transaction_isolation', 'serializable'],
+  'isolation level repeatable read': ['transaction_isolation', 'repeatable read'],
+  'isolation level read committed': ['transaction_isolation', 'read committed'],
+  'isolation level read uncommitted': ['transaction_isolation', 'read uncommitted'],
+  'read only': ['transaction_read_only', 'on'],
+  'read write': ['transaction_read_only', 'off'],
+  deferrable: ['transaction_deferrable', 'on'],
+  'not deferrable': ['transaction_deferrable', 'off'],
+};
+
+/** Reads all up to the end. */
+function transactionModes(reader: TokenReader): Assignment[] {
+  const modes: Assignment[] = [];
+  while (reader.next) {
+    if (modes.length > 0) reader.accept(',');
+    const words = Object.keys(MODES).find((each) => reader.accept(...each.split(' ')));
+    modes.push(MODES[words ?? reader.fail('an isolation level, read only or read write')]!);
+  }
+  return modes;
 }
 
 function savepoint(reader: TokenReader, kind: 'savepoint' | 'release' | 'rollback to'): Command {
@@ -94,20 +131,32 @@ function settingName(reader: TokenReader): string {
 }
 
 function parseSet(reader: TokenReader): Command {
-  // `set session characteristics as transaction …` and `set transaction …`
-  if (reader.accept('session', 'characteristics') || reader.accept('transaction')) return { kind: 'nothing', tag: 'SET' };
-  if (!reader.accept('session')) reader.accept('local');
-  if (reader.accept('names')) return { kind: 'set', name: 'client_encoding', value: reader.take().value, tag: 'SET' };
+  const isLocal = reader.accept('local');
+  const isScope = !isLocal && !['authorization', 'characteristics', '.'].includes(reader.rest[1]?.value ?? '');
+  if (isScope) reader.accept('session');
+  const assignments = readAssignments(reader);
+  reader.end();
+  return { kind: 'set', assignments, isLocal, tag: 'SET' };
+}
+
+function readAssignments(reader: TokenReader): Assignment[] {
+  if (reader.accept('transaction', 'snapshot')) throw new PostgresError('featureNotSupported', "transactions can't share a snapshot");
+  const isDefault = reader.accept('session', 'characteristics', 'as', 'transaction');
+  if (isDefault || reader.accept('transaction')) {
+    if (!reader.next) reader.fail('an isolation level, read only or read write');
+    return transactionModes(reader).map(([name, value]) => [isDefault ? `default_${name}` : name, value]);
+  }
+  if (reader.accept('names')) return [['client_encoding', reader.take().value]];
+  if (reader.accept('schema')) return [['search_path', reader.take().value]];
   const name = settingName(reader);
   if (!reader.accept('=')) reader.accept('to');
-  if (reader.accept('default')) return { kind: 'set', name, value: undefined, tag: 'SET' };
+  if (reader.accept('default') || (name === 'timezone' && reader.accept('local'))) return [[name, undefined]];
   const values: string[] = [];
   do {
     const sign = reader.accept('-') ? '-' : '';
     values.push(sign + reader.take().value);
   } while (reader.accept(','));
-  reader.end();
-  return { kind: 'set', name, value: values.join(', '), tag: 'SET' };
+  return [[name, values.join(', ')]];
 }
 
 /** `show tables` and the like are the engine's own. */

@@ -1,18 +1,22 @@
 /** SQLSTATE codes that the server itself gives, by the names that Postgres has for them (appendix A of its manual). */
 export const SQL_STATES = {
   successfulCompletion: '00000',
+  commitOutcomeUnknown: '08007',
   protocolViolation: '08P01',
   featureNotSupported: '0A000',
   invalidText: '22P02',
   invalidBinary: '22P03',
   outOfRange: '22003',
+  invalidParameterValue: '22023',
   activeTransaction: '25001',
   noActiveTransaction: '25P01',
   failedTransaction: '25P02',
+  idleInTransaction: '25P03',
   unknownStatement: '26000',
   invalidPassword: '28P01',
   invalidAuthorization: '28000',
   unknownCursor: '34000',
+  unknownSavepoint: '3B001',
   duplicateCursor: '42P03',
   duplicateStatement: '42P05',
   undefinedObject: '42704',
@@ -20,8 +24,10 @@ export const SQL_STATES = {
   tooManyConnections: '53300',
   limitExceeded: '53400',
   notInPrerequisiteState: '55000',
+  cannotChangeSetting: '55P02',
   queryCancelled: '57014',
   adminShutdown: '57P01',
+  idleSession: '57P05',
   internalError: 'XX000',
 } as const;
 

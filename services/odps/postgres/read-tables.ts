@@ -23,7 +23,7 @@ export const readSchemas = (engine: Engine): Promise<{ name: string; owner: stri
   readList(engine, 'show schemas', (get) => ({ name: String(get('name')), owner: text(get('owner')) }));
 
 async function readList<Item>(engine: Engine, sql: string, itemOf: (row: Row) => Item): Promise<Item[]> {
-  const prepared = await engine.prepare(sql);
+  const prepared = await engine.prepare(sql, undefined, { runsAtOnce: true });
   const items: Item[] = [];
   try {
     const { columns, rows } = await prepared.run([], new AbortController().signal);

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { type DuckDBConnection, DuckDBInstance, VARCHAR } from '@duckdb/node-api';
 import { quoted } from '../../fuxi/client.ts';
 import type { Edit } from '../core/edited-sql.ts';
@@ -15,22 +16,31 @@ import { readSchemas, readTables } from './read-tables.ts';
 
 /** The first numbers belong to Postgres itself. */
 const OID_MIN = 16_384;
-/** Clients ask many questions at once, and others may make tables at any time. */
-const FRESH_MS = 5_000;
+/** Filled from the engine. All that the catalogue says about tables comes from them. */
+const OWN_TABLE = /^own_(tables|columns|schemas)$/;
+
+type Facts = Omit<CatalogueFacts, 'settings'>;
 
 /** Answers questions about the catalogue from a small DuckDB, which is opened for the first of them. It knows the engine's tables, but has none of their rows. */
 export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   readonly #engine: SqlSession;
-  readonly #user: string;
-  readonly #definitions: Map<string, string>;
-  readonly #made = new Set<string>();
+  readonly #facts: Facts;
+  readonly #currentSettings: () => CatalogueFacts['settings'];
+  #settings: CatalogueFacts['settings'];
+  #definitions: Map<string, string>;
+  /** What DuckDB has, with whether it reads the list of tables. */
+  readonly #made = new Map<string, boolean>();
   #opening: Promise<{ instance: DuckDBInstance; connection: DuckDBConnection }> | undefined;
-  #freshUntilMs = 0;
+  #listed: unknown;
+  /** Counts the changes in DuckDB. */
+  #version = 0;
 
-  constructor(engine: SqlSession, facts: CatalogueFacts) {
+  constructor(engine: SqlSession, facts: Facts, settings: () => CatalogueFacts['settings']) {
     this.#engine = engine;
-    this.#user = facts.user;
-    this.#definitions = catalogueDefinitions(facts);
+    this.#facts = facts;
+    this.#currentSettings = settings;
+    this.#settings = settings();
+    this.#definitions = catalogueDefinitions({ ...facts, settings: this.#settings });
   }
 
   /** Whether a query asks about the catalogue. A user's table can have a name that begins with `pg_`. Then there is no such table here, and the engine must answer. */
@@ -38,23 +48,32 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     return isCatalogueQuery(tokens, (name) => this.#definitions.has(name));
   }
 
-  /** The edits that a statement needs, after everything that it names is there. */
-  async edit(tokens: readonly Token[]): Promise<Edit[]> {
-    const { connection } = await this.#open();
-    const edits = usesCatalogue(tokens) ? catalogueEdits(tokens, (name) => this.#definitions.has(name)) : [];
-    const named = tokens.filter(({ kind }) => kind !== 'string').map(({ value }) => value);
-    for (const name of [...named, ...edits.flatMap(({ text }) => text.match(/\w+/g) ?? [])]) await this.#make(connection, name);
-    if (usesCatalogue(tokens) && performance.now() >= this.#freshUntilMs) await this.#readTables(connection);
-    return edits;
+  /** The edits that a statement needs. */
+  edit(tokens: readonly Token[]): Edit[] {
+    return usesCatalogue(tokens) ? catalogueEdits(tokens, (name) => this.#definitions.has(name)) : [];
   }
 
+  /** Each run sees the tables and settings as the session sees them then. */
   async prepare(sql: string): Promise<PreparedSql> {
-    return prepareInDuckDb((await this.#open()).connection, sql);
-  }
-
-  /** Tables may have changed. */
-  refresh(): void {
-    this.#freshUntilMs = 0;
+    const { connection } = await this.#open();
+    const readsTables = await this.#makeAllIn(connection, sql);
+    let prepared = await prepareInDuckDb(connection, sql);
+    let version = this.#version;
+    return {
+      ...prepared,
+      run: async (values, signal) => {
+        await this.#updateSettings(connection);
+        if (readsTables) await this.#readTables(connection);
+        // A plan can depend on the rows that were there when it was made.
+        if (version !== this.#version) {
+          const next = await prepareInDuckDb(connection, sql);
+          prepared.close();
+          [prepared, version] = [next, this.#version];
+        }
+        return prepared.run(values, signal);
+      },
+      close: () => prepared.close(),
+    };
   }
 
   async close(): Promise<void> {
@@ -67,16 +86,41 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     return (this.#opening ??= openDuckDb());
   }
 
-  async #make(connection: DuckDBConnection, name: string): Promise<void> {
+  /** Makes the views and macros that a statement names. @returns whether it reads the list of tables */
+  async #makeAllIn(connection: DuckDBConnection, sql: string): Promise<boolean> {
+    let readsTables = false;
+    for (const { kind, value } of sqlTokens(sql)) if (kind !== 'string' && (await this.#make(connection, value))) readsTables = true;
+    return readsTables;
+  }
+
+  async #make(connection: DuckDBConnection, name: string): Promise<boolean> {
     const definition = this.#definitions.get(name);
-    if (definition === undefined || this.#made.has(name)) return;
-    this.#made.add(name);
-    for (const token of sqlTokens(definition)) if (token.kind === 'word') await this.#make(connection, token.value);
-    await connection.run(definition);
+    if (definition === undefined) return OWN_TABLE.test(name);
+    if (!this.#made.has(name)) {
+      // A definition has its own name in it.
+      this.#made.set(name, false);
+      this.#made.set(name, await this.#makeAllIn(connection, definition));
+      await connection.run(definition);
+    }
+    return this.#made.get(name)!;
+  }
+
+  async #updateSettings(connection: DuckDBConnection): Promise<void> {
+    const [settings, old] = [this.#currentSettings(), this.#definitions];
+    if (isDeepStrictEqual(settings, this.#settings)) return;
+    this.#definitions = catalogueDefinitions({ ...this.#facts, settings });
+    for (const [name, definition] of this.#definitions)
+      if (this.#made.has(name) && definition !== old.get(name)) await connection.run(definition);
+    this.#settings = settings;
+    this.#version++;
   }
 
   async #readTables(connection: DuckDBConnection): Promise<void> {
     const tables = await readTables(this.#engine);
+    const schemas = (await readSchemas(this.#engine)).filter(({ name }) => name !== DEFAULT_SCHEMA);
+    if (isDeepStrictEqual({ tables, schemas }, this.#listed)) return;
+    this.#listed = undefined;
+    this.#version++;
     const types = await typesByName(connection, new Set(tables.flatMap(({ columns }) => columns.map(({ type }) => type))));
     const tableRows = tables.map(({ name, columns, rows, bytes, owner, comment, isView, isWritable }) =>
       sqlRow([
@@ -86,7 +130,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
         columns.length,
         rows,
         bytes,
-        owner ?? this.#user,
+        owner ?? this.#facts.user,
         comment,
         isView,
         isWritable,
@@ -99,13 +143,12 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
         return sqlRow([oidOf(table), name, i + 1, postgresTypeOf(known).oid, modifierOf(known), comment]);
       }),
     );
-    const schemas = (await readSchemas(this.#engine)).filter(({ name }) => name !== DEFAULT_SCHEMA);
-    const schemaRows = schemas.map(({ name, owner }) => sqlRow([oidOf(`${name}.`), name, owner ?? this.#user]));
+    const schemaRows = schemas.map(({ name, owner }) => sqlRow([oidOf(`${name}.`), name, owner ?? this.#facts.user]));
     await connection.run('truncate own_tables; truncate own_columns; truncate own_schemas');
     if (schemas.length > 0) await connection.run(`insert into own_schemas values ${schemaRows.join(', ')}`);
     if (tables.length > 0) await connection.run(`insert into own_tables values ${tableRows.join(', ')}`);
     if (columnRows.length > 0) await connection.run(`insert into own_columns values ${columnRows.join(', ')}`);
-    this.#freshUntilMs = performance.now() + FRESH_MS;
+    this.#listed = { tables, schemas };
   }
 }
 

@@ -1,152 +1,147 @@
-import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
+import { durationMs, findSetting, isTransactionMode, MESSAGE_LEVELS, SETTINGS, TRANSACTION_MODES } from './known-settings.ts';
 import { PostgresError } from './postgres-error.ts';
 
-/** Clients choose their statements about the catalogue by this version. Those for later ones ask for more than the engine can answer. */
-const VERSION = '14.0';
-export const SERVER_VERSION = `PostgreSQL ${VERSION} (Feitian)`;
+type Values = ReadonlyMap<string, string>;
+type Timeout = 'statement_timeout' | 'idle_in_transaction_session_timeout' | 'idle_session_timeout';
 
-interface Setting {
-  /** As clients are told it. */
-  readonly name: string;
-  readonly value: string;
-  /** Clients are told each change. */
-  readonly reported?: true;
-  /** Other values are refused. @default all are allowed */
-  readonly allows?: RegExp;
-}
-
-export const QUOTA_GROUP = 'quota_group';
-const SEARCH_PATH = 'search_path';
-
-const NEVER = /(?!)/;
-const SETTINGS: readonly Setting[] = [
-  { name: 'server_version', value: `${VERSION} (Feitian)`, reported: true, allows: NEVER },
-  { name: 'server_version_num', value: '140000', allows: NEVER },
-  { name: 'server_encoding', value: 'UTF8', reported: true, allows: NEVER },
-  { name: 'integer_datetimes', value: 'on', reported: true, allows: NEVER },
-  { name: 'is_superuser', value: 'off', reported: true, allows: NEVER },
-  { name: 'in_hot_standby', value: 'off', reported: true, allows: NEVER },
-  { name: 'session_authorization', value: '', reported: true, allows: NEVER },
-  { name: 'max_identifier_length', value: '63', allows: NEVER },
-  { name: 'max_index_keys', value: '32', allows: NEVER },
-  { name: 'block_size', value: '8192', allows: NEVER },
-  { name: 'lc_collate', value: 'C', allows: NEVER },
-  { name: 'lc_ctype', value: 'C', allows: NEVER },
-  { name: 'client_encoding', value: 'UTF8', reported: true, allows: /^(utf-?8|unicode)$/i },
-  { name: 'DateStyle', value: 'ISO, MDY', reported: true, allows: /^iso\b/i },
-  { name: 'IntervalStyle', value: 'postgres', reported: true, allows: /^postgres$/i },
-  { name: 'standard_conforming_strings', value: 'on', reported: true, allows: /^(on|true|1)$/i },
-  { name: 'bytea_output', value: 'hex', allows: /^hex$/i },
-  // The engine knows no other.
-  { name: 'TimeZone', value: 'UTC', reported: true, allows: /^(etc\/)?(utc|gmt|zulu)$/i },
-  { name: 'application_name', value: '', reported: true },
-  // A name without a schema always means the default one.
-  { name: SEARCH_PATH, value: '"$user", public', allows: /^(("?\$user"?|pg_catalog), *)*("?public"?(,.*)?|"?\$user"?|pg_catalog)?$/ },
-  { name: 'statement_timeout', value: '0', allows: /^\d+\s*(ms|s|min|h)?$/ },
-  { name: 'default_transaction_read_only', value: 'off', reported: true },
-  { name: 'transaction_read_only', value: 'off' },
-  { name: 'default_transaction_isolation', value: 'serializable' },
-  { name: 'transaction_isolation', value: 'serializable' },
-  { name: 'default_transaction_deferrable', value: 'off' },
-  { name: 'transaction_deferrable', value: 'off' },
-  { name: 'extra_float_digits', value: '1' },
-  { name: 'client_min_messages', value: 'notice' },
-  { name: 'lock_timeout', value: '0' },
-  { name: 'idle_in_transaction_session_timeout', value: '0' },
-  { name: 'idle_session_timeout', value: '0' },
-  { name: 'row_security', value: 'on' },
-  { name: 'jit', value: 'off' },
-  { name: 'synchronous_commit', value: 'on' },
-  { name: QUOTA_GROUP, value: DEFAULT_GROUP },
-];
-const byName = new Map(SETTINGS.map((setting) => [setting.name.toLowerCase(), setting]));
-
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000, h: 3_600_000 };
-
-/** The settings of one connection. `set`, `show` and the start-up message use them. */
+/** The settings of one connection, by their names in lower case. Maps are replaced and never changed, so that a rollback can go back to earlier ones. */
 export class SessionSettings {
-  readonly #values = new Map<string, string>();
+  /** What `reset` goes back to. */
   readonly #atStart = new Map<string, string>();
-  readonly #onReport: (name: string, value: string) => void;
+  #ofSession: Values = new Map();
+  /** Until the transaction ends. */
+  #local: Values = new Map();
+  /** What the client has been told. */
+  readonly #reported = new Map<string, string>();
 
-  /** `onReport` gets each change that the client must know. */
-  constructor(user: string, onReport: (name: string, value: string) => void) {
-    this.#onReport = onReport;
+  constructor(user: string) {
     this.#atStart.set('session_authorization', user);
   }
 
-  /** What a client asks for with its first message. Values that are not supported stay as they are, and the client is told so with `report`. */
-  start(given: ReadonlyMap<string, string>): void {
-    for (const [name, value] of [...optionsIn(given.get('options') ?? ''), ...given]) {
-      const key = name.toLowerCase();
-      const setting = byName.get(key);
-      // Nobody is told this one, and queries would read other tables than the client means.
-      if (key === SEARCH_PATH) this.#check(setting, value);
-      if (setting && (setting.allows?.test(value) ?? true)) this.#atStart.set(key, value);
+  /** Takes the parameters of a client's first message, or refuses them. @returns warnings */
+  start(given: Values): PostgresError[] {
+    const warnings: PostgresError[] = [];
+    for (const [name, value] of optionsIn(given.get('options') ?? '')) this.#setAtStart(name.toLowerCase(), value);
+    for (const [name, value] of given) {
+      if (['user', 'database', 'options'].includes(name) || name.startsWith('_pq_.')) continue;
+      if (name === 'replication' && /^(false|off|no|0)$/i.test(value)) continue;
+      try {
+        this.#setAtStart(name.toLowerCase(), value);
+      } catch (error) {
+        // JDBC always sends the zone of its JVM, in this spelling, and then goes by the one that it is told.
+        if (name !== 'TimeZone') throw error;
+        warnings.push(error as PostgresError);
+      }
     }
-  }
-
-  report(): void {
-    for (const { name, reported } of SETTINGS) if (reported) this.#onReport(name, this.get(name));
+    return warnings;
   }
 
   get(name: string): string {
-    return this.#values.get(name.toLowerCase()) ?? this.initial(name);
-  }
-
-  /** What it was at the start. */
-  initial(name: string): string {
-    const key = name.toLowerCase();
-    const value = this.#atStart.get(key) ?? byName.get(key)?.value;
+    const value = this.#local.get(name) ?? this.#ofSession.get(name) ?? this.#initial(name);
     if (value === undefined) throw unknownSetting(name);
     return value;
   }
 
-  /** Without a value: back to the one at the start. Settings with a point in their name belong to the client. */
-  set(name: string, value: string | undefined): void {
-    const setting = byName.get(name);
-    if (!setting && !name.includes('.')) throw unknownSetting(name);
-    if (value !== undefined) this.#check(setting, value);
-    if (value === undefined) this.#values.delete(name);
-    else this.#values.set(name, value);
-    if (setting?.reported) this.#onReport(setting.name, this.get(name));
+  /** Without a value: back to the one at the start. */
+  set(name: string, value: string | undefined, isLocal: boolean): void {
+    const next = this.parse(name, value);
+    const local = new Map(this.#local);
+    if (isLocal) local.set(name, next);
+    else {
+      local.delete(name);
+      this.#ofSession = new Map(this.#ofSession).set(name, next);
+    }
+    this.#local = local;
   }
 
-  #check(setting: Setting | undefined, value: string): void {
-    if (!setting?.allows || setting.allows.test(value)) return;
-    const hint = setting.name === SEARCH_PATH ? 'Name tables with their schema, as in sales.orders.' : undefined;
-    const message = `parameter "${setting.name}" can't be set to "${value}"; it is "${this.get(setting.name)}"`;
-    throw new PostgresError('featureNotSupported', message, { hint });
+  /** The value that `set` would give it. */
+  parse(name: string, value: string | undefined): string {
+    const setting = findSetting(name);
+    if (!setting) throw unknownSetting(name);
+    if (value === undefined) return this.#initial(name) ?? '';
+    if (!setting.values) throw new PostgresError('cannotChangeSetting', `parameter "${setting.name}" cannot be changed`);
+    const { parse, hint, isSubset } = setting.values;
+    const parsed = parse(value);
+    if (parsed !== undefined) return parsed;
+    const message = `parameter "${setting.name}" can't be set to "${value}"; it is "${this.get(name)}"`;
+    throw new PostgresError(isSubset ? 'featureNotSupported' : 'invalidParameterValue', message, { hint });
   }
 
-  /** All settings that have been changed since the start. */
-  changed(): string[] {
-    return [...this.#values.keys()];
+  /** The modes of the open transaction stay. */
+  resetAll(): void {
+    this.#ofSession = new Map();
+    this.#local = new Map([...this.#local].filter(([name]) => isTransactionMode(name)));
   }
 
+  /** Later changes of the defaults don't affect this transaction. */
+  startTransaction(): void {
+    this.#local = new Map(TRANSACTION_MODES.map((name) => [name, this.get(name)]));
+  }
+
+  endTransaction(): void {
+    this.#local = new Map();
+  }
+
+  /** @returns a function that undoes all later changes */
+  savepoint(): () => void {
+    const saved = [this.#ofSession, this.#local] as const;
+    return () => {
+      [this.#ofSession, this.#local] = saved;
+    };
+  }
+
+  /** What the client must be told: all reported settings at first, and then those that have changed. */
+  takeReports(): [name: string, value: string][] {
+    const reported = SETTINGS.filter(({ reported }) => reported).map(({ name }) => this.#entry(name));
+    const changed = reported.filter(([name, value]) => this.#reported.get(name) !== value);
+    for (const [name, value] of changed) this.#reported.set(name, value);
+    return changed;
+  }
+
+  /** With those that belong to the client. */
   all(): [name: string, value: string][] {
-    return SETTINGS.map(({ name }) => [name, this.get(name)]);
+    const own = [...this.#atStart.keys(), ...this.#ofSession.keys(), ...this.#local.keys()].filter((name) => name.includes('.'));
+    return [...SETTINGS.map(({ name }) => name), ...new Set(own)].map((name) => this.#entry(name));
   }
 
   /** Whether the client wants to be told such things. */
   wants(severity: 'WARNING' | 'NOTICE'): boolean {
-    const level = this.get('client_min_messages').toLowerCase();
-    return level !== 'error' && (severity === 'WARNING' || level !== 'warning');
+    return MESSAGE_LEVELS.indexOf(this.get('client_min_messages')) <= MESSAGE_LEVELS.indexOf(severity.toLowerCase());
   }
 
   /** 0: none. */
-  get statementMsMax(): number {
-    const [, count, unit = 'ms'] = /^(\d+)\s*(\w+)?$/.exec(this.get('statement_timeout'))!;
-    return Number(count) * UNIT_MS[unit]!;
+  timeoutMs(name: Timeout): number {
+    return durationMs(this.get(name));
+  }
+
+  #entry(name: string): [name: string, value: string] {
+    return [name, this.get(name.toLowerCase())];
+  }
+
+  #initial(name: string): string | undefined {
+    if (isTransactionMode(name)) return this.get(`default_${name}`);
+    return this.#atStart.get(name) ?? (name.includes('.') ? undefined : findSetting(name)?.value);
+  }
+
+  #setAtStart(name: string, value: string): void {
+    if (isTransactionMode(name))
+      throw new PostgresError('cannotChangeSetting', `parameter "${name}" can only be set in a transaction`, {
+        hint: `Set default_${name}.`,
+      });
+    this.#atStart.set(name, this.parse(name, value));
   }
 }
 
-/** Reads `-c name=value --name=value`, as libpq sends PGOPTIONS. */
-const optionsIn = (options: string): [name: string, value: string][] =>
-  [...options.matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)/g)].map(([, name, value]) => [
-    name!.replaceAll('-', '_'),
-    value!.replace(/\\(.)/g, '$1'),
-  ]);
+/** Reads `-c name=value --name=value`, as libpq sends PGOPTIONS. A backslash keeps a space in a value. */
+function optionsIn(options: string): [name: string, value: string][] {
+  return [...options.matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)|\S+/g)].map(([option, name, value]) => {
+    if (name === undefined)
+      throw new PostgresError('syntaxError', `invalid command-line argument for server process: ${option}`, {
+        hint: 'Write each option as -c name=value, with a backslash before each space in the value.',
+      });
+    return [name.replaceAll('-', '_'), value!.replace(/\\(.)/g, '$1')];
+  });
+}
 
 const unknownSetting = (name: string): PostgresError =>
   new PostgresError('undefinedObject', `unrecognized configuration parameter "${name}"`);

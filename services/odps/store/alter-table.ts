@@ -7,12 +7,9 @@ import { tableExists } from './create-table.ts';
 import { addState } from './publish.ts';
 import { withIds } from './read-tables.ts';
 import { holdSchemaOf } from './schema-store.ts';
+import type { TableRow } from './stored-table.ts';
 
-interface Altered {
-  version: number;
-  columns: TableColumn[];
-  pastColumns: { until: number; columns: TableColumn[] }[];
-}
+type Altered = Pick<TableRow, 'version' | 'columns' | 'pastColumns'>;
 
 /** Changes the columns of a table, as its next state. Errors: UnknownTable, and those of the alteration. */
 export async function alterTable(tx: Queryable, id: string, alter: Alteration): Promise<void> {
@@ -39,9 +36,12 @@ export async function commentOn(
   const { columns } = await lock(tx, id);
   const commented = find?.(columns);
   if (!commented) return void (await tx.execute(sql`update odps.tables set comment = ${text} where id = ${id}`));
+  await tx.execute(sql`update odps.tables set columns = ${JSON.stringify(withComment(columns, commented, text))}::jsonb where id = ${id}`);
+}
+
+export function withComment(columns: readonly TableColumn[], commented: TableColumn, text: string | null): TableColumn[] {
   const { comment: _, ...column } = commented;
-  const next = columns.map((each) => (each === commented ? { ...column, ...(text === null ? {} : { comment: text }) } : each));
-  await tx.execute(sql`update odps.tables set columns = ${JSON.stringify(next)}::jsonb where id = ${id}`);
+  return columns.map((each) => (each === commented ? { ...column, ...(text === null ? {} : { comment: text }) } : each));
 }
 
 /** Its files go with it. Errors: TableExists. */

@@ -20,7 +20,7 @@ export interface FunctionStore {
   drop(name: string): Promise<boolean>;
 }
 
-const FUNCTION = sql`name, owner, parameters, returns, language, is_strict as "isStrict", code, program`;
+export const FUNCTION = sql`name, owner, parameters, returns, language, is_strict as "isStrict", code, program`;
 
 export const createFunctionStore = (db: Database): FunctionStore => ({
   list: () => rows(db, sql`select ${FUNCTION} from odps.functions order by name`),
@@ -35,7 +35,7 @@ export const createFunctionStore = (db: Database): FunctionStore => ({
   drop: async (name) => (await rows(db, sql`delete from odps.functions where name = ${name} returning name`)).length > 0,
 });
 
-async function createFunction(
+export async function createFunction(
   db: Queryable,
   { name, owner, parameters, returns, language, isStrict, code, program }: StoredFunction,
   replaces: boolean,

@@ -1,6 +1,9 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { TableColumn } from '../core/table-columns.ts';
+import { texts } from './publish.ts';
+import { filesOfState } from './read-table-at.ts';
+import type { TableFile, TableRow } from './stored-table.ts';
 
 export interface TableSummary {
   name: string;
@@ -19,3 +22,19 @@ export const listTables = (db: Queryable): Promise<TableSummary[]> =>
     sql`select name, owner, columns, comment, query is not null as "isView", coalesce(sum(f.rows), 0)::bigint as rows, coalesce(sum(f.bytes), 0)::bigint as bytes
       from odps.tables t left join odps.table_files f on f."table" = t.name group by t.name order by t.name`,
   );
+
+/** The rows and bytes that tables had in these versions, by id. @param without paths of files that don't count */
+export async function sizesAt(
+  db: Queryable,
+  tables: readonly Pick<TableRow, 'id' | 'version'>[],
+  without: readonly string[],
+): Promise<Map<string, Pick<TableFile, 'rows' | 'size'>>> {
+  const states = JSON.stringify(tables.map(({ id, version }) => ({ id, version })));
+  const found = await rows<{ id: string; rows: number; size: number }>(
+    db,
+    sql`select state.id, sum(rows)::bigint as rows, sum(bytes)::bigint as size
+      from jsonb_to_recordset(${states}::jsonb) as state (id uuid, version bigint), lateral (${filesOfState(sql`state.id`, sql`state.version`)}) files
+      where path not in (${texts(without)}) group by state.id`,
+  );
+  return new Map(found.map((table) => [table.id, table]));
+}

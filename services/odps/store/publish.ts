@@ -6,7 +6,7 @@ import type { TableFile } from './stored-table.ts';
 
 /** What the next state of a table has more and less than the present one. */
 export interface Publication {
-  change: 'insert' | 'overwrite' | 'delete' | 'update' | 'truncate';
+  change: 'create' | 'alter' | 'insert' | 'overwrite' | 'delete' | 'update' | 'truncate';
   add: readonly TableFile[];
   /** Paths. If one of them has left the table already, another change was quicker, and this one is refused. */
   remove: readonly string[];
@@ -15,7 +15,7 @@ export interface Publication {
 }
 
 /**
- * Publishes the next state. Changes of one table come one after the other, each in a transaction of its own. So readers see all of it or nothing.
+ * Publishes the next state. Changes of one table come one after the other, and readers see all of it or nothing.
  * Errors: UnknownTable, Conflict.
  */
 export async function publish(tx: Queryable, id: string, { change, add, remove, replaced }: Publication): Promise<void> {
@@ -25,7 +25,7 @@ export async function publish(tx: Queryable, id: string, { change, add, remove, 
   );
   if (!table) throw new SqlError('UnknownTable', 'the table was dropped while it was changed');
   const { name, version } = table;
-  if (replaced && (await isReplacedSince(tx, id, name, replaced))) throw conflict(name);
+  if (replaced && (await isReplacedSince(tx, id, replaced))) throw conflict(name);
   await addState(tx, id, version, change);
   if (remove.length > 0 && (await retireFiles(tx, id, name, version, sql`path in (${texts(remove)})`)) < remove.length)
     throw conflict(name);
@@ -37,10 +37,9 @@ const conflict = (name: string): SqlError =>
     details: { hint: 'Run it again if it should come after the other one.' },
   });
 
-async function isReplacedSince(
+export async function isReplacedSince(
   tx: Queryable,
   id: string,
-  name: string,
   { version, partitions }: NonNullable<Publication['replaced']>,
 ): Promise<boolean> {
   const isConcerned =
@@ -51,10 +50,14 @@ async function isReplacedSince(
   const found = await rows(
     tx,
     sql`select from odps.table_files f join odps.table_states s on s.table_id = ${id} and s.version = f.added
-      where f."table" = ${name} and f.added > ${version} and s.change = 'overwrite' and ${isConcerned} limit 1`,
+      where f."table" = (select name from odps.tables where id = ${id}) and f.added > ${version} and s.change = 'overwrite' and ${isConcerned} limit 1`,
   );
   return found.length > 0;
 }
+
+/** Whether all of these files still belong to the present state of their table. */
+export const areFilesPresent = async (db: Queryable, paths: readonly string[]): Promise<boolean> =>
+  paths.length === 0 || (await rows(db, sql`select from odps.table_files where path in (${texts(paths)})`)).length === paths.length;
 
 /** Times never go back, whatever the clock does. */
 export async function addState(tx: Queryable, id: string, version: number, change: string): Promise<void> {
@@ -83,4 +86,4 @@ export async function addFiles(tx: Queryable, name: string, version: number, fil
   );
 }
 
-const texts = (list: readonly string[]): SQL => sql`select jsonb_array_elements_text(${JSON.stringify(list)}::jsonb)`;
+export const texts = (list: readonly string[]): SQL => sql`select jsonb_array_elements_text(${JSON.stringify(list)}::jsonb)`;

@@ -1,16 +1,11 @@
-import { sql } from 'drizzle-orm';
+import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
-import type { TableColumn } from '../core/table-columns.ts';
-import { FILES, TABLE, withIds } from './read-tables.ts';
-import type { StateChoice, StoredTable } from './stored-table.ts';
+import { FILES, TABLE_ROW, withIds } from './read-tables.ts';
+import type { StateChoice, StoredTable, TableRow } from './stored-table.ts';
 
 /** For how long a state can be read when the next one has come. */
 const KEPT = sql`interval '24 hours'`;
-
-interface PastTable extends Omit<StoredTable, 'files'> {
-  pastColumns: { until: number; columns: TableColumn[] }[];
-}
 
 export interface TableState {
   version: number;
@@ -23,14 +18,19 @@ export interface TableState {
 
 /** Reads a state that a table has or had. Errors: UnknownTable, UnknownState. */
 export async function readTableAt(db: Queryable, name: string, choice: StateChoice): Promise<StoredTable> {
-  const [table] = await rows<PastTable>(db, sql`select ${TABLE}, past_columns as "pastColumns" from odps.tables where name = ${name}`);
+  const [table] = await rows<TableRow>(db, sql`select ${TABLE_ROW} from odps.tables where name = ${name}`);
   if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
+  return readTableRowAt(db, table, choice);
+}
+
+/** Knows no state that is newer than the row. Errors: UnknownState. */
+export async function readTableRowAt(db: Queryable, table: TableRow, choice: StateChoice): Promise<StoredTable> {
   const { pastColumns, ...present } = table;
-  const states = await readStates(db, table.id);
+  const states = (await readStates(db, table.id)).filter(({ version }) => version <= table.version);
   const state = states.findLast((each) => ('version' in choice ? each.version === choice.version : each.atMs <= choice.atMs));
   if (!state?.isKept)
     throw unknownState(
-      name,
+      table.name,
       choice,
       states.filter(({ isKept }) => isKept),
     );
@@ -50,19 +50,20 @@ export const readStates = (db: Queryable, id: string): Promise<TableState[]> =>
 
 /** By the id of the table, since another one could have got its name meanwhile. */
 export async function filesAt(db: Queryable, id: string, version: number): Promise<StoredTable['files']> {
-  const columns = sql`path, bytes, rows, partition, ranges, added`;
-  const [found] = await rows<Pick<StoredTable, 'files'>>(
-    db,
-    sql`select ${FILES} as files from (
-      select ${columns} from odps.table_files where "table" = (select name from odps.tables where id = ${id}) and added <= ${version}
-      union all
-      select ${columns} from odps.past_files where table_id = ${id} and added <= ${version} and removed > ${version}) files`,
-  );
+  const [found] = await rows<Pick<StoredTable, 'files'>>(db, sql`select ${FILES} as files from (${filesOfState(id, version)}) files`);
   return found!.files;
+}
+
+export function filesOfState(id: string | SQL, version: number | SQL): SQL {
+  const columns = sql`path, bytes, rows, partition, ranges, added`;
+  return sql`select ${columns} from odps.table_files where "table" = (select name from odps.tables where id = ${id}) and added <= ${version}
+    union all
+    select ${columns} from odps.past_files where table_id = ${id} and added <= ${version} and removed > ${version}`;
 }
 
 function unknownState(name: string, choice: StateChoice, kept: readonly TableState[]): SqlError {
   const wanted = 'version' in choice ? `version ${choice.version}` : `state at ${timeText(choice.atMs)}`;
+  if (kept.length === 0) return new SqlError('UnknownState', `the table ${name} has no ${wanted}: it has no committed version`);
   const there = [kept[0]!, kept.at(-1)!].map(({ version, atMs }) => `${version} (${timeText(atMs)})`);
   const hint = 'A version can be read for a day after the next one has come.';
   return new SqlError('UnknownState', `the table ${name} has no ${wanted}: it has the versions ${there.join(' to ')}`, {

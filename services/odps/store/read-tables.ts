@@ -6,7 +6,8 @@ import type { StoredTable } from './stored-table.ts';
 /** The files of a table as JSON, in the order in which they came. */
 export const FILES = sql`coalesce(jsonb_agg(jsonb_build_object('path', path, 'size', bytes, 'rows', rows, 'partition', partition, 'ranges', ranges)
   order by added, path), '[]')`;
-export const TABLE = sql`id, name, owner, version, columns, partitioned_by as "partitionedBy", comment, query`;
+const TABLE = sql`id, name, owner, version, columns, partitioned_by as "partitionedBy", comment, query`;
+export const TABLE_ROW = sql`${TABLE}, past_columns as "pastColumns"`;
 
 /** The present states of tables, each whole. Names without a table are left out. */
 export async function readTables(db: Queryable, names: readonly string[]): Promise<StoredTable[]> {

@@ -25,13 +25,17 @@ export const listSchemas = async (db: Queryable): ReturnType<SchemaStore['list']
   ...(await rows<{ name: string; owner: string }>(db, sql`select name, owner from odps.schemas order by name`)),
 ];
 
-async function dropSchema(tx: Queryable, name: string): Promise<boolean> {
-  if (name === DEFAULT_SCHEMA) throw new SqlError('InvalidSql', `the schema ${name} can't be dropped`);
+export async function dropSchema(tx: Queryable, name: string): Promise<boolean> {
   // This waits for those who are making a table in it.
   const dropped = await rows(tx, sql`delete from odps.schemas where name = ${name} returning name`);
   const left = await rows(tx, sql`select from odps.tables where starts_with(name, ${`${name}.`}) limit 1`);
-  if (left.length > 0) throw new SqlError('InvalidSql', `the schema ${name} has tables or views: drop them first`);
+  checkDroppable(name, left.length > 0);
   return dropped.length > 0;
+}
+
+export function checkDroppable(name: string, hasTables: boolean): void {
+  if (name === DEFAULT_SCHEMA) throw new SqlError('InvalidSql', `the schema ${name} can't be dropped`);
+  if (hasTables) throw new SqlError('InvalidSql', `the schema ${name} has tables or views: drop them first`);
 }
 
 /** Keeps the schema of a new table from being dropped until the transaction ends. Errors: UnknownTable. */

@@ -10,7 +10,7 @@ const FILES_AT_ONCE = 4;
 
 /** Copies Parquet files from the local disk to where the files of a table are. Nobody sees them before they are published. */
 export async function storeFiles(
-  pangu: Pick<PanguClient, 'createWriteStream'>,
+  pangu: Pick<PanguClient, 'createWriteStream' | 'unlink'>,
   tableId: string,
   files: readonly TableFile[],
   signal: AbortSignal,
@@ -20,13 +20,29 @@ export async function storeFiles(
     ...file,
     path: `${TABLES_DIRECTORY}/${tableId}/${batch}-${String(i).padStart(6, '0')}.parquet`,
   }));
+  const begun: string[] = [];
+  const errors: unknown[] = [];
+  // All uploads have ended before any file is deleted.
   await inParallel(
     files.entries(),
     FILES_AT_ONCE,
-    () => !signal.aborted,
-    ([i, { path }]) =>
-      pipeline(createReadStream(path), pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' }), { signal }),
+    () => !signal.aborted && errors.length === 0,
+    async ([i, { path }]) => {
+      begun.push(stored[i]!.path);
+      const upload = pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' });
+      await pipeline(createReadStream(path), upload, { signal }).catch((error) => errors.push(error));
+    },
   );
-  signal.throwIfAborted();
-  return stored;
+  if (!signal.aborted && errors.length === 0) return stored;
+  await discardFiles(pangu, begun);
+  throw errors[0] ?? signal.reason;
 }
+
+/** Deletes files that will never be published. It never fails: `removeLeftovers` finds those that stay. */
+export const discardFiles = (pangu: Pick<PanguClient, 'unlink'>, paths: readonly string[]): Promise<void> =>
+  inParallel(
+    paths,
+    FILES_AT_ONCE,
+    () => true,
+    (path) => pangu.unlink(path, { skipTrash: true }).catch(() => {}),
+  );

@@ -24,5 +24,11 @@ export interface StoredTable {
   files: TableFile[];
 }
 
+/** The row of a table or view in the catalogue. */
+export interface TableRow extends Omit<StoredTable, 'files'> {
+  /** The columns before each change of them: those of all states below `until`. */
+  pastColumns: { until: number; columns: TableColumn[] }[];
+}
+
 /** Names a state of a table. By time: the one that was there then. */
 export type StateChoice = { version: number } | { atMs: number };

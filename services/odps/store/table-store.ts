@@ -5,6 +5,7 @@ import { faultPoint } from '../../base/fault-points.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Alteration } from '../core/alter-columns.ts';
 import type { TableColumn } from '../core/table-columns.ts';
+import type { IsolationLevel } from '../session-contract.ts';
 import { alterTable, commentOn, renameTable } from './alter-table.ts';
 import { createTable, createView, type NewTable, type NewView } from './create-table.ts';
 import { dropTable } from './drop-table.ts';
@@ -14,10 +15,12 @@ import { type Publication, publish } from './publish.ts';
 import { readStates, readTableAt, type TableState } from './read-table-at.ts';
 import { arePresent, readTables } from './read-tables.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
-import { storeFiles } from './store-files.ts';
+import { discardFiles, storeFiles } from './store-files.ts';
 import type { StateChoice, StoredTable, TableFile } from './stored-table.ts';
+import { Transaction } from './transaction.ts';
 
-export interface TableStore {
+/** What a transaction has a view of its own of. */
+export interface Catalogue {
   list(): Promise<TableSummary[]>;
   /** The present states. Names without a table are left out. */
   read(names: readonly string[]): Promise<StoredTable[]>;
@@ -27,8 +30,6 @@ export interface TableStore {
   readAt(name: string, choice: StateChoice): Promise<StoredTable>;
   /** From the oldest to the present one. */
   states(id: string): Promise<TableState[]>;
-  /** Copies files from the local disk to those of a table. Nobody sees them before `create` or `publish`, which must come within hours. */
-  store(id: string, files: readonly TableFile[], signal: AbortSignal): Promise<TableFile[]>;
   /** Errors: TableExists. */
   create(table: NewTable): Promise<void>;
   /** Errors: UnknownTable, Conflict. */
@@ -41,22 +42,33 @@ export interface TableStore {
   rename(id: string, to: string): Promise<void>;
   /** @param column finds the one that is meant, if it is not the table. Errors: UnknownTable. */
   comment(id: string, text: string | null, column?: (columns: readonly TableColumn[]) => TableColumn): Promise<void>;
-  /** Runs one such work after the other, also if several processes want it for the same path. */
-  alone<T>(path: string, work: () => Promise<T>): Promise<T>;
   /** @returns whether it was there */
   drop(name: string): Promise<boolean>;
   functions: FunctionStore;
   schemas: SchemaStore;
 }
 
+/** Each change of its own catalogue is committed at once. */
+export interface TableStore extends Catalogue {
+  begin(isolation: IsolationLevel): Promise<Transaction>;
+  /** Copies files from the local disk to those of a table. Nobody sees them before `create` or `publish`, which must come within hours. */
+  store(id: string, files: readonly TableFile[], signal: AbortSignal): Promise<TableFile[]>;
+  /** Deletes stored files that will never be published. */
+  discard(paths: readonly string[]): Promise<void>;
+  /** Runs one such work after the other, also if several processes want it for the same path. */
+  alone<T>(path: string, work: () => Promise<T>): Promise<T>;
+}
+
 export function createTableStore(db: Database, pangu: PanguClient): TableStore {
   return {
+    begin: (isolation) => Transaction.begin(db, isolation),
     list: () => listTables(db),
     read: (names) => readTables(db, names),
     arePresent: (tables) => arePresent(db, tables),
     readAt: (name, choice) => readTableAt(db, name, choice),
     states: (id) => readStates(db, id),
     store: (id, files, signal) => storeFiles(pangu, id, files, signal),
+    discard: (paths) => discardFiles(pangu, paths),
     create: (table) => inTransaction(db, (tx) => createTable(tx, table)),
     publish: (id, publication) => {
       faultPoint('odps.stored');

@@ -43,6 +43,8 @@ export async function startMemoryEngine(): Promise<MemoryEngine> {
       const connections: DuckDBConnection[] = [];
       users.add(user);
       return {
+        // Changes are not rolled back here. Transactions are tested with the real engine.
+        begin: async () => ({ savepoint: () => () => {}, commit: async () => {}, rollback: async () => {} }),
         async prepare(sql) {
           const own = await instance.connect();
           connections.push(own);

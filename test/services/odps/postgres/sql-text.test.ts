@@ -32,16 +32,19 @@ test('an edited text knows where its parts come from', () => {
 });
 
 describe('the server runs by itself', () => {
+  const sets = (name: string, value: string | undefined) => ({ kind: 'set', assignments: [[name, value]], isLocal: false, tag: 'SET' });
   test.each([
-    ['begin isolation level serializable', { kind: 'begin' }],
-    ['start transaction read only', { kind: 'begin' }],
-    ['END', { kind: 'commit' }],
+    ['begin isolation level serializable', { kind: 'begin', modes: [['transaction_isolation', 'serializable']], tag: 'BEGIN' }],
+    ['start transaction read only', { kind: 'begin', modes: [['transaction_read_only', 'on']], tag: 'START TRANSACTION' }],
+    ['END', { kind: 'commit', chains: false }],
     ['rollback to savepoint a', { kind: 'rollback to', name: 'a' }],
-    ["set session time zone 'UTC'", { kind: 'set', name: 'timezone', value: 'UTC', tag: 'SET' }],
-    ['set search_path to a, "B"', { kind: 'set', name: 'search_path', value: 'a, B', tag: 'SET' }],
-    ["set names 'utf8'", { kind: 'set', name: 'client_encoding', value: 'utf8', tag: 'SET' }],
-    ['set x to default', { kind: 'set', name: 'x', value: undefined, tag: 'SET' }],
-    ['reset all', { kind: 'set', name: 'all', value: undefined, tag: 'RESET' }],
+    ["set session time zone 'UTC'", sets('timezone', 'UTC')],
+    ['set search_path to a, "B"', sets('search_path', 'a, B')],
+    ["set names 'utf8'", sets('client_encoding', 'utf8')],
+    ['set x to default', sets('x', undefined)],
+    ['set session authorization default', sets('session_authorization', undefined)],
+    ['set session characteristics as transaction read only', sets('default_transaction_read_only', 'on')],
+    ['reset all', { kind: 'reset all' }],
     ['show transaction isolation level', { kind: 'show', name: 'transaction_isolation' }],
     ['fetch forward all in "C d"', { kind: 'fetch', name: 'C d', rowsMax: Number.POSITIVE_INFINITY, moves: false }],
     ['deallocate prepare all', { kind: 'deallocate', name: undefined }],

@@ -201,16 +201,6 @@ describe('a cursor', () => {
 });
 
 describe('a transaction', () => {
-  test('warns when it is rolled back, but has changed something for good', async () => {
-    const warnings: (string | undefined)[] = [];
-    client.on('notice', ({ message }) => warnings.push(message));
-    await client.query('create table changed (a int); begin; select 1; rollback');
-    expect(warnings).toEqual([]);
-    await client.query('begin; savepoint s; insert into changed values (1); rollback to savepoint s; rollback');
-    expect(warnings).toEqual(Array(2).fill('what the transaction has changed stays changed'));
-    expect(await rows('select * from changed')).toEqual([[1]]);
-  });
-
   test('accepts nothing but its end after an error', async () => {
     const prepared = { name: 'before', text: 'select 1' };
     await client.query(prepared);

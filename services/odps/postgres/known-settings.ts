@@ -1,0 +1,155 @@
+/** The settings that clients can see. Each accepts only values with which the server really behaves as Postgres would. */
+import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
+
+/** Clients choose their statements about the catalogue by this version. Those for later ones ask for more than the engine can answer. */
+const VERSION = '14.0';
+export const SERVER_VERSION = `PostgreSQL ${VERSION} (Feitian)`;
+
+export const QUOTA_GROUP = 'quota_group';
+
+export interface Values {
+  /** @returns the value as `show` gives it, or undefined if it is refused */
+  parse(value: string): string | undefined;
+  readonly hint: string;
+  /** Postgres has more values, so a refusal means "not supported" and not "invalid". */
+  readonly isSubset?: true;
+}
+
+export interface Setting {
+  /** As clients are told it. */
+  readonly name: string;
+  readonly value: string;
+  /** Clients are told each change. */
+  readonly reported?: true;
+  /** Absent: it can't be changed. */
+  readonly values?: Values;
+}
+
+const TEXT: Values = { parse: (value) => value, hint: '' };
+
+const BOOLEAN: Values = {
+  parse: (value) => (/^(on|t|true|y|yes|1)$/i.test(value) ? 'on' : /^(off|f|false|n|no|0)$/i.test(value) ? 'off' : undefined),
+  hint: 'Use on or off.',
+};
+
+const oneOf = (...names: string[]): Values => ({
+  parse: (value) => names.find((name) => name === value.toLowerCase()),
+  hint: `Use one of: ${names.join(', ')}.`,
+});
+
+/** @param spellings of the one value that the server has */
+const only = (shown: string, spellings: RegExp, hint = `Only "${shown}" is supported.`): Values => ({
+  parse: (value) => (spellings.test(value) ? shown : undefined),
+  hint,
+  isSubset: true,
+});
+
+const UNIT_MS: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000, ms: 1 };
+/** The limit of Postgres, and also that of timers. */
+const DURATION_MS_MAX = 2 ** 31 - 1;
+
+/** NaN if it is no duration. */
+export function durationMs(value: string): number {
+  const [, count, unit = 'ms'] = /^\s*(\d+(?:\.\d+)?)\s*(d|h|min|s|ms)?\s*$/.exec(value) ?? [];
+  return Math.ceil(Number(count) * UNIT_MS[unit]!);
+}
+
+const DURATION: Values = {
+  parse(value) {
+    const ms = durationMs(value);
+    if (!(ms <= DURATION_MS_MAX)) return undefined;
+    const [unit, unitMs] = Object.entries(UNIT_MS).find(([, unitMs]) => ms % unitMs === 0)!;
+    return ms === 0 ? '0' : `${ms / unitMs}${unit}`;
+  },
+  hint: 'Use a duration of at most 24 days, such as 500ms, 30s or 5min, or 0 for none.',
+};
+
+const ENCODING: Values = {
+  // With SQL_ASCII, Postgres converts nothing either. psql asks for it in the locale C.
+  parse: (value) => ({ utf8: 'UTF8', unicode: 'UTF8', sqlascii: 'SQL_ASCII' })[value.toLowerCase().replace(/[\W_]/g, '')],
+  hint: 'Only UTF8 is supported. For psql, set PGCLIENTENCODING=UTF8.',
+  isSubset: true,
+};
+
+/** A name without a schema always means the default one. */
+const SEARCH_PATH: Values = {
+  parse(value) {
+    const schemas = value.split(',').map((name) => name.trim().replace(/^"(.*)"$/, '$1'));
+    const isHonoured = schemas.includes('public') && schemas.every((name) => ['$user', 'public', 'pg_catalog', 'pg_temp'].includes(name));
+    return isHonoured ? schemas.map((name) => (name === '$user' ? '"$user"' : name)).join(', ') : undefined;
+  },
+  hint: 'Name tables with their schema, as in sales.orders.',
+  isSubset: true,
+};
+
+const FLOAT_DIGITS: Values = {
+  ...oneOf('1', '2', '3'),
+  hint: 'Floats always have their shortest exact text. Use 1, 2 or 3.',
+  isSubset: true,
+};
+const ISOLATION = oneOf('read uncommitted', 'read committed', 'repeatable read', 'serializable');
+
+/** From the most to the fewest messages. */
+export const MESSAGE_LEVELS = ['debug5', 'debug4', 'debug3', 'debug2', 'debug1', 'debug', 'log', 'info', 'notice', 'warning', 'error'];
+
+export const SETTINGS: readonly Setting[] = [
+  { name: 'server_version', value: `${VERSION} (Feitian)`, reported: true },
+  { name: 'server_version_num', value: '140000' },
+  { name: 'server_encoding', value: 'UTF8', reported: true },
+  { name: 'integer_datetimes', value: 'on', reported: true },
+  { name: 'is_superuser', value: 'off', reported: true },
+  { name: 'in_hot_standby', value: 'off', reported: true },
+  { name: 'session_authorization', value: '', reported: true },
+  { name: 'max_identifier_length', value: '63' },
+  { name: 'max_index_keys', value: '32' },
+  { name: 'block_size', value: '8192' },
+  { name: 'lc_collate', value: 'C' },
+  { name: 'lc_ctype', value: 'C' },
+  { name: 'client_encoding', value: 'UTF8', reported: true, values: ENCODING },
+  { name: 'DateStyle', value: 'ISO, MDY', reported: true, values: only('ISO, MDY', /^(iso|mdy|us)( *, *(iso|mdy|us))?$/i) },
+  { name: 'IntervalStyle', value: 'postgres', reported: true, values: only('postgres', /^postgres$/i) },
+  { name: 'standard_conforming_strings', value: 'on', reported: true, values: only('on', /^(on|true|yes|1)$/i) },
+  { name: 'bytea_output', value: 'hex', values: only('hex', /^hex$/i) },
+  {
+    name: 'TimeZone',
+    value: 'UTC',
+    reported: true,
+    values: only('UTC', /^(etc\/)?(utc|gmt|zulu)$/i, "The time zone is always UTC. Convert values, as in: t at time zone 'Europe/Berlin'."),
+  },
+  { name: 'application_name', value: '', reported: true, values: TEXT },
+  { name: 'search_path', value: '"$user", public', values: SEARCH_PATH },
+  { name: 'default_transaction_read_only', value: 'off', reported: true, values: BOOLEAN },
+  { name: 'transaction_read_only', value: 'off', values: BOOLEAN },
+  { name: 'default_transaction_isolation', value: 'repeatable read', values: ISOLATION },
+  { name: 'transaction_isolation', value: 'repeatable read', values: ISOLATION },
+  // A read-only transaction never fails with a conflict, which is all that `deferrable` asks for.
+  { name: 'default_transaction_deferrable', value: 'off', values: BOOLEAN },
+  { name: 'transaction_deferrable', value: 'off', values: BOOLEAN },
+  { name: 'extra_float_digits', value: '1', values: FLOAT_DIGITS },
+  { name: 'client_min_messages', value: 'notice', values: oneOf(...MESSAGE_LEVELS) },
+  { name: 'statement_timeout', value: '0', values: DURATION },
+  { name: 'idle_in_transaction_session_timeout', value: '0', values: DURATION },
+  { name: 'idle_session_timeout', value: '0', values: DURATION },
+  // Open transactions hold no locks, so no statement waits for one.
+  { name: 'lock_timeout', value: '0', values: DURATION },
+  // These three only permit something: policies for rows, compiled queries, and an answer before the commit is on disk.
+  { name: 'row_security', value: 'on', values: BOOLEAN },
+  { name: 'jit', value: 'off', values: BOOLEAN },
+  {
+    name: 'synchronous_commit',
+    value: 'on',
+    values: { ...BOOLEAN, parse: (value) => oneOf('local').parse(value) ?? BOOLEAN.parse(value), isSubset: true },
+  },
+  { name: QUOTA_GROUP, value: DEFAULT_GROUP, values: TEXT },
+];
+
+const BY_NAME = new Map(SETTINGS.map((setting) => [setting.name.toLowerCase(), setting]));
+
+/** Settings with a point in their name belong to the client. @param name in lower case */
+export const findSetting = (name: string): Setting | undefined =>
+  BY_NAME.get(name) ?? (name.includes('.') ? { name, value: '', values: TEXT } : undefined);
+
+/** Each begins with the value of `default_…` in every transaction, and ends with it. */
+export const TRANSACTION_MODES = ['transaction_isolation', 'transaction_read_only', 'transaction_deferrable'] as const;
+export type TransactionMode = (typeof TRANSACTION_MODES)[number];
+export const isTransactionMode = (name: string): name is TransactionMode => TRANSACTION_MODES.some((mode) => mode === name);

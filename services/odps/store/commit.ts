@@ -1,0 +1,106 @@
+/**
+ * Publishes all changes of a transaction in one transaction of Postgres. It locks the rows that they depend on, checks that nobody else has changed these, and then
+ * writes the net changes. So each table gets at most one new version, and no state between two statements can ever be read.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../base/database.ts';
+import { hasCode } from '../../base/errors.ts';
+import { faultPoint } from '../../base/fault-points.ts';
+import { SqlError } from '../contract.ts';
+import { dropTable } from './drop-table.ts';
+import { createFunction } from './function-store.ts';
+import { NEXT_VERSION, type PendingChanges, type RowEdit } from './pending-changes.ts';
+import { isReplacedSince, publish } from './publish.ts';
+import { dropSchema, holdSchemaOf } from './schema-store.ts';
+import { readSnapshot, type Snapshot } from './snapshot.ts';
+import type { TableRow } from './stored-table.ts';
+
+/** @param reads tables and views that must be unchanged too. Errors: TransactionConflict. */
+export async function commit(tx: Queryable, pending: PendingChanges, reads: readonly TableRow[]): Promise<void> {
+  const { tables, schemas, functions, files } = pending;
+  const present = await readSnapshot(tx, {
+    tables: [...tables.keys(), ...files.keys(), ...reads.map(({ id }) => id)],
+    schemas: [...schemas.keys()],
+    functions: [...functions.keys()],
+  });
+  const changed = firstConflict(pending, reads, present);
+  if (changed !== undefined) throw transactionConflict(changed);
+
+  for (const [name, { after }] of schemas)
+    if (after)
+      await tx.execute(
+        sql`insert into odps.schemas values (${name}, ${after.owner}) on conflict (name) do update set owner = excluded.owner`,
+      );
+  // Names are freed before they are taken, so that two tables can swap theirs.
+  for (const { before, after } of tables.values()) {
+    if (before && !after) await dropTable(tx, before.name);
+    else if (before && before.name !== after!.name) await tx.execute(sql`update odps.tables set name = id::text where id = ${before.id}`);
+  }
+  for (const [id, { after }] of tables) if (after) await writeDefinition(tx, after, present.tables.get(id)?.version ?? 0);
+  for (const id of new Set([...tables.keys(), ...files.keys()])) await publishNextVersion(tx, id, pending);
+  for (const [name, { after }] of schemas) if (!after) await dropSchema(tx, name).catch(asConflict('InvalidSql', `the schema ${name}`));
+  for (const [name, { before, after }] of functions) {
+    if (!after) await tx.execute(sql`delete from odps.functions where name = ${name}`);
+    else if (!(await createFunction(tx, after, before !== undefined))) throw transactionConflict(`the function ${name}`);
+  }
+  faultPoint('odps.committing');
+}
+
+export const transactionConflict = (what: string): SqlError =>
+  new SqlError('TransactionConflict', `could not serialize access: another transaction has changed ${what}`, {
+    details: { hint: 'Nothing of this transaction is stored. Run it again from its beginning.' },
+  });
+
+const asConflict =
+  (code: string, what: string) =>
+  (error: unknown): never => {
+    throw hasCode(error, code) ? transactionConflict(what) : error;
+  };
+
+/** @returns what another transaction has changed that this one depends on */
+function firstConflict(
+  { tables, schemas, functions, files }: PendingChanges,
+  reads: readonly TableRow[],
+  present: Snapshot,
+): string | undefined {
+  for (const read of reads) if (!isDeepStrictEqual(read, present.tables.get(read.id))) return `${read.name}, which this one has read`;
+  for (const [id, edit] of tables) if (edit.before && !isCompatible(edit, present.tables.get(id))) return edit.before.name;
+  for (const [id, { name, requiredVersion }] of files) {
+    const table = present.tables.get(id);
+    if (!tables.has(id) && !table) return name;
+    if (table && requiredVersion !== undefined && table.version !== requiredVersion) return name;
+  }
+  for (const [name, { before }] of schemas) if (!isDeepStrictEqual(before, present.schemas.get(name))) return `the schema ${name}`;
+  for (const [name, { before }] of functions) if (!isDeepStrictEqual(before, present.functions.get(name))) return `the function ${name}`;
+  return undefined;
+}
+
+/** A new definition fits rows that others have added meanwhile. A drop would lose them. */
+const isCompatible = ({ before, after }: RowEdit<TableRow>, present: TableRow | undefined): boolean =>
+  isDeepStrictEqual(after ? { ...before, version: present?.version } : before, present);
+
+async function writeDefinition(tx: Queryable, table: TableRow, version: number): Promise<void> {
+  const { id, name, owner, columns, partitionedBy, comment, query } = table;
+  await holdSchemaOf(tx, name).catch(asConflict('UnknownTable', `the schema of ${name}`));
+  if ((await rows(tx, sql`select from odps.tables where name = ${name} and id <> ${id}`)).length > 0) throw transactionConflict(name);
+  const pastColumns = table.pastColumns.map((past) => (past.until === NEXT_VERSION ? { ...past, until: version + 1 } : past));
+  await tx.execute(
+    sql`insert into odps.tables (id, name, owner, columns, partitioned_by, past_columns, comment, query)
+      values (${id}, ${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${JSON.stringify(partitionedBy)}::jsonb, ${JSON.stringify(pastColumns)}::jsonb, ${comment}, ${query})
+      on conflict (id) do update set name = excluded.name, owner = excluded.owner, columns = excluded.columns, past_columns = excluded.past_columns,
+        comment = excluded.comment, query = excluded.query`,
+  );
+}
+
+/** Views have no versions, and a new name or comment makes none. */
+async function publishNextVersion(tx: Queryable, id: string, pending: PendingChanges): Promise<void> {
+  const [edit, files] = [pending.tables.get(id), pending.files.get(id)];
+  if (edit && edit.after?.query !== null) return;
+  const isAltered = edit?.after?.pastColumns.at(-1)?.until === NEXT_VERSION;
+  const change = edit && !edit.before ? 'create' : (files?.change ?? (isAltered ? 'alter' : undefined));
+  if (change === undefined) return;
+  const name = edit?.after?.name ?? files!.name;
+  for (const replaced of files?.replaced ?? []) if (await isReplacedSince(tx, id, replaced)) throw transactionConflict(name);
+  await publish(tx, id, { change, add: files?.add ?? [], remove: files?.remove ?? [] }).catch(asConflict('Conflict', name));
+}

@@ -1,0 +1,82 @@
+/** What a transaction has changed and not yet committed. Values never change in place, so a savepoint is a reference to an earlier one. */
+import type { StoredFunction } from './function-store.ts';
+import type { Publication } from './publish.ts';
+import type { SchemaRow } from './snapshot.ts';
+import type { TableFile, TableRow } from './stored-table.ts';
+
+/** The net change of one row of the catalogue. Undefined: the row does not exist. */
+export interface RowEdit<Row> {
+  /** As the transaction saw it before its first change. The commit fails if it is different by then. */
+  readonly before: Row | undefined;
+  readonly after: Row | undefined;
+}
+export type RowEdits<Row> = ReadonlyMap<string, RowEdit<Row>>;
+
+/** The net change of the files of one table. */
+export interface FileChanges {
+  /** Of the table, for messages. */
+  readonly name: string;
+  /** What the table's history will say. */
+  readonly change: Publication['change'];
+  readonly add: readonly TableFile[];
+  /** Paths of committed files. */
+  readonly remove: readonly string[];
+  readonly replaced: readonly NonNullable<Publication['replaced']>[];
+  /** The version that the table must still have at the commit, because the transaction has replaced whatever is in it. */
+  readonly requiredVersion: number | undefined;
+}
+
+/** With the keys of `Snapshot`. */
+export interface PendingChanges {
+  readonly tables: RowEdits<TableRow>;
+  readonly schemas: RowEdits<SchemaRow>;
+  readonly functions: RowEdits<StoredFunction>;
+  readonly files: ReadonlyMap<string, FileChanges>;
+}
+
+export const NO_CHANGES: PendingChanges = { tables: new Map(), schemas: new Map(), functions: new Map(), files: new Map() };
+
+/** Stands in `pastColumns` for the version that the commit will publish. */
+export const NEXT_VERSION = Number.MAX_SAFE_INTEGER;
+
+/** The rows as the transaction sees them. */
+export function overlay<Row>(committed: ReadonlyMap<string, Row>, edits: RowEdits<Row>): Row[] {
+  const unchanged = [...committed].flatMap(([key, row]) => (edits.has(key) ? [] : [row]));
+  return [...unchanged, ...[...edits.values()].flatMap(({ after }) => (after ? [after] : []))];
+}
+
+export function withEdit<Row>(
+  committed: ReadonlyMap<string, Row>,
+  edits: RowEdits<Row>,
+  key: string,
+  after: Row | undefined,
+): RowEdits<Row> {
+  const { before } = edits.get(key) ?? { before: committed.get(key) };
+  const next = new Map(edits).set(key, { before, after });
+  if (!before && !after) next.delete(key);
+  return next;
+}
+
+/** @param isExclusive the change conflicts with every other change of the table */
+export function withPublication(
+  earlier: FileChanges | undefined,
+  { name, version }: Pick<TableRow, 'name' | 'version'>,
+  { change, add, remove, replaced }: Publication,
+  isExclusive: boolean,
+): FileChanges {
+  const [own, removed] = [new Set(earlier?.add.map(({ path }) => path)), new Set(remove)];
+  return {
+    name,
+    change: combined(earlier?.change ?? change, change),
+    add: [...(earlier?.add ?? []).filter(({ path }) => !removed.has(path)), ...add],
+    remove: [...(earlier?.remove ?? []), ...remove.filter((path) => !own.has(path))],
+    replaced: [...(earlier?.replaced ?? []), ...(replaced ? [replaced] : [])],
+    requiredVersion: earlier?.requiredVersion ?? (isExclusive ? version : undefined),
+  };
+}
+
+/** `overwrite` must win, because concurrent overwrites look for it in the history. */
+function combined(first: Publication['change'], second: Publication['change']): Publication['change'] {
+  if (first === second) return first;
+  return [first, second].some((change) => change === 'overwrite' || change === 'truncate') ? 'overwrite' : 'update';
+}

@@ -1,0 +1,44 @@
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../base/database.ts';
+import { FUNCTION, type StoredFunction } from './function-store.ts';
+import { TABLE_ROW, withIds } from './read-tables.ts';
+import type { TableRow } from './stored-table.ts';
+
+export interface SchemaRow {
+  name: string;
+  owner: string;
+}
+
+/** The catalogue at one point in time. The files of a table follow from its id and version, so they are only read when a query needs them. */
+export interface Snapshot {
+  /** By id. */
+  readonly tables: ReadonlyMap<string, TableRow>;
+  /** By name, without the default one. */
+  readonly schemas: ReadonlyMap<string, SchemaRow>;
+  /** By name. */
+  readonly functions: ReadonlyMap<string, StoredFunction>;
+}
+
+/** The keys of rows in each part of a snapshot. */
+export type SnapshotKeys = Readonly<Record<keyof Snapshot, readonly string[]>>;
+
+/** One statement reads all of it, so Postgres needs no open transaction while a client thinks. @param locked reads only these rows, and locks them */
+export async function readSnapshot(db: Queryable, locked?: SnapshotKeys): Promise<Snapshot> {
+  const only = (part: keyof Snapshot, key: string, type: string) =>
+    locked
+      ? sql`where ${sql.raw(key)} in (select jsonb_array_elements_text(${JSON.stringify(locked[part])}::jsonb)::${sql.raw(type)}) order by ${sql.raw(key)} for update`
+      : sql``;
+  const [found] = await rows<{ tables: TableRow[]; schemas: SchemaRow[]; functions: StoredFunction[] }>(
+    db,
+    sql`select
+      (select coalesce(jsonb_agg(t), '[]') from (select ${TABLE_ROW} from odps.tables ${only('tables', 'id', 'uuid')}) t) as tables,
+      (select coalesce(jsonb_agg(s), '[]') from (select name, owner from odps.schemas ${only('schemas', 'name', 'text')}) s) as schemas,
+      (select coalesce(jsonb_agg(f), '[]') from (select ${FUNCTION} from odps.functions ${only('functions', 'name', 'text')}) f) as functions`,
+  );
+  const { tables, schemas, functions } = found!;
+  return {
+    tables: new Map(tables.map((table) => [table.id, { ...table, columns: withIds(table.columns) }])),
+    schemas: new Map(schemas.map((schema) => [schema.name, schema])),
+    functions: new Map(functions.map((each) => [each.name, each])),
+  };
+}

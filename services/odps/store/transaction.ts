@@ -1,0 +1,255 @@
+/**
+ * A transaction over the catalogue, with optimistic concurrency control. It reads a snapshot and keeps its changes in memory, laid over that snapshot. Until the
+ * commit it holds no lock and no connection, and Postgres knows nothing of it. So a rollback, or the death of the process, has nothing to undo.
+ *
+ *  - `read committed` takes a new snapshot for each statement, the other levels one in all.
+ *  - At every level, of two transactions that rewrite the same file or definition, only the first commits.
+ *  - `serializable` also needs all tables that it has read to be unchanged, if it has changed anything. So the order of commits is a serial order.
+ */
+import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { type Database, inTransaction } from '../../base/database.ts';
+import { faultPoint } from '../../base/fault-points.ts';
+import { SqlError } from '../contract.ts';
+import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
+import type { IsolationLevel } from '../session-contract.ts';
+import { withComment } from './alter-table.ts';
+import { commit, transactionConflict } from './commit.ts';
+import { tableExists } from './create-table.ts';
+import type { FunctionStore, StoredFunction } from './function-store.ts';
+import { sizesAt } from './list-tables.ts';
+import { NEXT_VERSION, NO_CHANGES, overlay, type PendingChanges, withEdit, withPublication } from './pending-changes.ts';
+import { areFilesPresent, type Publication } from './publish.ts';
+import { filesAt, readStates, readTableRowAt } from './read-table-at.ts';
+import { checkDroppable, noSchema, type SchemaStore } from './schema-store.ts';
+import { readSnapshot, type SchemaRow, type Snapshot } from './snapshot.ts';
+import type { StoredTable, TableFile, TableRow } from './stored-table.ts';
+import type { Catalogue } from './table-store.ts';
+
+/** Files of past states and unpublished files are both deleted after a day (remove-leftovers.ts). */
+const AGE_HOURS_MAX = 12;
+
+export class Transaction {
+  readonly #db: Database;
+  readonly #isolation: IsolationLevel;
+  readonly #beginMs = Date.now();
+  #snapshot: Snapshot;
+  #pending = NO_CHANGES;
+  /** Committed files in the snapshot, by the id of their table. */
+  #files = new Map<string, TableFile[]>();
+  /** By id. Only of a serializable transaction. They stay after a rollback to a savepoint, because the client has seen them. */
+  readonly #reads = new Map<string, TableRow>();
+
+  static async begin(db: Database, isolation: IsolationLevel): Promise<Transaction> {
+    return new Transaction(db, isolation, await readSnapshot(db));
+  }
+
+  private constructor(db: Database, isolation: IsolationLevel, snapshot: Snapshot) {
+    this.#db = db;
+    this.#isolation = isolation;
+    this.#snapshot = snapshot;
+  }
+
+  /** The files that a commit would publish. */
+  get addedFiles(): TableFile[] {
+    return [...this.#pending.files.values()].flatMap(({ add }) => add);
+  }
+
+  async startStatement(): Promise<void> {
+    this.#checkAge();
+    if (this.#isolation !== 'read committed') return;
+    this.#snapshot = await readSnapshot(this.#db);
+    this.#files = new Map();
+  }
+
+  /** A query has read the rows of these tables. */
+  addReads(tables: readonly Pick<StoredTable, 'id'>[]): void {
+    if (this.#isolation !== 'serializable') return;
+    for (const { id } of tables) if (this.#snapshot.tables.has(id)) this.#reads.set(id, this.#snapshot.tables.get(id)!);
+  }
+
+  /** @returns a function that undoes all later changes */
+  savepoint(): () => void {
+    const pending = this.#pending;
+    return () => {
+      this.#pending = pending;
+    };
+  }
+
+  /** Errors: TransactionConflict, TooLarge. After any other error, it is unknown whether the changes were published. */
+  async commit(): Promise<void> {
+    if (this.#pending === NO_CHANGES) return;
+    this.#checkAge();
+    faultPoint('odps.stored');
+    await inTransaction(this.#db, (tx) => commit(tx, this.#pending, [...this.#reads.values()]));
+    faultPoint('odps.committed');
+  }
+
+  readonly catalogue: Catalogue = {
+    list: async () => {
+      const [tables, { files }] = [this.#tables(), this.#pending];
+      const removed = [...files.values()].flatMap(({ remove }) => remove);
+      const sizes = await sizesAt(this.#db, tables, removed);
+      return tables.sort(byName).map(({ id, name, owner, columns, comment, query }) => {
+        const parts = [sizes.get(id) ?? { rows: 0, size: 0 }, ...(files.get(id)?.add ?? [])];
+        const sum = (of: 'rows' | 'size'): number => parts.reduce((sum, part) => sum + part[of], 0);
+        return { name, owner, columns, comment, isView: query !== null, rows: sum('rows'), bytes: sum('size') };
+      });
+    },
+    read: (names) => {
+      const found = this.#tables().filter(({ name }) => names.includes(name));
+      return Promise.all(found.sort(byName).map((table) => this.#withFiles(table)));
+    },
+    arePresent: async (tables) => isDeepStrictEqual(await this.catalogue.read(tables.map(({ name }) => name)), [...tables].sort(byName)),
+    readAt: async (name, choice) => {
+      const table = this.#named(name);
+      if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
+      this.addReads([table]);
+      return readTableRowAt(this.#db, table, choice);
+    },
+    states: async (id) => (await readStates(this.#db, id)).filter(({ version }) => version <= this.#table(id).version),
+    create: async ({ files, ...table }) => {
+      this.#checkNewName(table.name);
+      this.#define(table.id, { ...NEW_TABLE, ...table });
+      await this.#publish(table.id, { change: 'insert', add: files, remove: [] });
+    },
+    publish: (id, publication) => this.#publish(id, publication),
+    createView: async (view, replaces) => {
+      const old = this.#named(view.name);
+      if (!(replaces && old?.query)) this.#checkNewName(view.name);
+      const table = { ...(old ?? { ...NEW_TABLE, id: randomUUID() }), ...view };
+      this.#define(table.id, table);
+    },
+    alter: async (id, alter) => {
+      const table = this.#table(id);
+      const { columns, pastColumns } = table;
+      const next = alter(
+        columns,
+        pastColumns.flatMap((past) => past.columns),
+      );
+      this.#define(id, { ...table, columns: next, pastColumns: [...pastColumns, { until: NEXT_VERSION, columns }] });
+    },
+    rename: async (id, name) => {
+      this.#checkNewName(name);
+      this.#define(id, { ...this.#table(id), name });
+    },
+    comment: async (id, comment, find) => {
+      const table = this.#table(id);
+      this.#define(id, find ? { ...table, columns: withComment(table.columns, find(table.columns), comment) } : { ...table, comment });
+    },
+    drop: async (name) => {
+      const table = this.#named(name);
+      if (!table) return false;
+      const files = new Map(this.#pending.files);
+      files.delete(table.id);
+      this.#change({ files });
+      this.#define(table.id, undefined);
+      return true;
+    },
+    functions: this.#functionStore(),
+    schemas: this.#schemaStore(),
+  };
+
+  #functionStore(): FunctionStore {
+    const all = (): StoredFunction[] => overlay(this.#snapshot.functions, this.#pending.functions).sort(byName);
+    const exists = (name: string): boolean => all().some((each) => each.name === name);
+    const edit = (name: string, after?: StoredFunction): true =>
+      this.#change({ functions: withEdit(this.#snapshot.functions, this.#pending.functions, name, after) });
+    return {
+      list: async () => all(),
+      read: async (names) => all().filter(({ name }) => names.includes(name)),
+      create: async (created, replaces) => (replaces || !exists(created.name)) && edit(created.name, created),
+      drop: async (name) => exists(name) && edit(name),
+    };
+  }
+
+  #schemaStore(): SchemaStore {
+    const edit = (name: string, after?: SchemaRow): true =>
+      this.#change({ schemas: withEdit(this.#snapshot.schemas, this.#pending.schemas, name, after) });
+    return {
+      list: async () => [{ name: DEFAULT_SCHEMA, owner: null }, ...overlay(this.#snapshot.schemas, this.#pending.schemas).sort(byName)],
+      create: async (name, owner) => !this.#hasSchema(name) && edit(name, { name, owner }),
+      drop: async (name) => {
+        checkDroppable(
+          name,
+          this.#tables().some((table) => partsOf(table.name).schema === name),
+        );
+        return this.#hasSchema(name) && edit(name);
+      },
+    };
+  }
+
+  async #publish(id: string, publication: Publication): Promise<void> {
+    const [table, earlier] = [this.#table(id), this.#pending.files.get(id)];
+    const isExclusive = publication.change === 'truncate' || (publication.change === 'overwrite' && this.#isolation === 'serializable');
+    const changes = withPublication(earlier, table, publication, isExclusive);
+    // The commit would fail anyway, so the client is spared the rest of the transaction.
+    if (!(await areFilesPresent(this.#db, changes.remove.slice(earlier?.remove.length)))) throw transactionConflict(table.name);
+    this.#change({ files: new Map(this.#pending.files).set(id, changes) });
+  }
+
+  async #withFiles({ pastColumns: _, ...table }: TableRow): Promise<StoredTable> {
+    const committed = this.#files.get(table.id) ?? (await filesAt(this.#db, table.id, table.version));
+    this.#files.set(table.id, committed);
+    const { add = [], remove = [] } = this.#pending.files.get(table.id) ?? {};
+    const removed = new Set(remove);
+    const kept = committed.filter(({ path }) => !removed.has(path));
+    // In a newer snapshot, another transaction has rewritten the same file. Its rows would be there twice.
+    if (kept.length + removed.size !== committed.length) throw transactionConflict(table.name);
+    return { ...table, files: [...kept, ...add] };
+  }
+
+  /** A table with a pending definition still gets the rows of a newer snapshot. */
+  #tables(): TableRow[] {
+    const { tables } = this.#snapshot;
+    const all = overlay(tables, this.#pending.tables).map((table) => ({ ...table, version: (tables.get(table.id) ?? table).version }));
+    // A newer snapshot can have a name that this transaction has taken. Its own tables come last, and win.
+    return [...new Map(all.map((table) => [table.name, table])).values()];
+  }
+
+  #named(name: string): TableRow | undefined {
+    return this.#tables().find((table) => table.name === name);
+  }
+
+  #table(id: string): TableRow {
+    const table = this.#tables().find((each) => each.id === id);
+    if (!table) throw new SqlError('UnknownTable', 'the table was dropped meanwhile');
+    return table;
+  }
+
+  #hasSchema(name: string): boolean {
+    return name === DEFAULT_SCHEMA || overlay(this.#snapshot.schemas, this.#pending.schemas).some((schema) => schema.name === name);
+  }
+
+  #checkNewName(name: string): void {
+    const { schema } = partsOf(name);
+    if (!this.#hasSchema(schema)) throw noSchema(schema);
+    if (this.#named(name)) throw tableExists(name);
+  }
+
+  #define(id: string, after: TableRow | undefined): void {
+    this.#change({ tables: withEdit(this.#snapshot.tables, this.#pending.tables, id, after) });
+  }
+
+  #change(part: Partial<PendingChanges>): true {
+    this.#pending = { ...this.#pending, ...part };
+    return true;
+  }
+
+  #checkAge(): void {
+    if (Date.now() - this.#beginMs <= AGE_HOURS_MAX * 3_600_000) return;
+    throw new SqlError('TooLarge', `the transaction began more than ${AGE_HOURS_MAX} hours ago, so its files may be deleted`, {
+      details: { hint: 'Roll it back, and begin another one.' },
+    });
+  }
+}
+
+const NEW_TABLE: Omit<TableRow, 'id' | 'name' | 'owner' | 'columns'> = {
+  version: 0,
+  partitionedBy: [],
+  pastColumns: [],
+  comment: null,
+  query: null,
+};
+
+const byName = (a: { name: string }, b: { name: string }): number => (a.name < b.name ? -1 : 1);
