@@ -15,7 +15,8 @@ export async function storeFiles(
   files: readonly TableFile[],
   signal: AbortSignal,
 ): Promise<TableFile[]> {
-  const batch = newId();
+  // Files of one version are read in the order of their paths, and a transaction should keep that of its inserts.
+  const batch = newId(String(Date.now()));
   const stored = files.map((file, i) => ({
     ...file,
     path: `${TABLES_DIRECTORY}/${tableId}/${batch}-${String(i).padStart(6, '0')}.parquet`,

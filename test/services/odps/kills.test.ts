@@ -1,7 +1,12 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePort } from '../../../infra/cluster/ports.ts';
+import { ensureClusterKey } from '../../../services/access-keys/client.ts';
+import { newAccessKeyId, secretOf } from '../../../services/access-keys/secret.ts';
+import { accessKeys } from '../../../services/access-keys/tables.ts';
 import { type OpenDatabase, openDatabase } from '../../../services/base/database.ts';
 import { odpsService } from '../../../services/odps/contract.ts';
 import { removeLeftovers } from '../../../services/odps/store/remove-leftovers.ts';
@@ -26,12 +31,12 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-async function startOdps(): Promise<RoleProcess> {
+async function startOdps(sqlPort = 0): Promise<RoleProcess> {
   const { nuwaAddress, databaseUrl } = cluster;
   const dataDir = join(directory, `${processes.length}`);
   const settings = { memoryMiB: 128, inputMiB: 64 };
   const config = { cluster: 'test', dataDir, listen: 'tcp://127.0.0.1:0', nuwa: [nuwaAddress], databaseUrl, settings };
-  processes.push(await startRoleProcess('odps', config));
+  processes.push(await startRoleProcess('odps', { ...config, endpoint: { listen: `127.0.0.1:${sqlPort}` } }));
   return processes.at(-1)!;
 }
 
@@ -61,4 +66,33 @@ test('a process that dies before it publishes has changed nothing, and its files
   await removeLeftovers(database.db, cluster.pangu, Date.now() + 2 * DAY_MS);
   expect(await files()).toBe(1);
   expect(await ask(next, 'from t')).toEqual([[11]]);
+});
+
+test.each([
+  ['before its commit', 'odps.stored', false],
+  ['in the middle of its commit', 'odps.committing', false],
+  ['after its commit', 'odps.committed', true],
+])('a process that dies %s leaves a transaction whole or not at all, and its files are deleted', async (_, point, isCommitted) => {
+  const [user, port] = [newAccessKeyId(), await freePort()];
+  await database.db
+    .insert(accessKeys)
+    .values({ id: user, name: 'ann', capabilities: [{ resource: 'odps://test/', operations: ['read', 'write'] }] });
+  const survivor = processes.find(({ child }) => !child.killed) ?? (await startOdps());
+  const dying = await startOdps(port);
+  const password = secretOf(user, await ensureClusterKey(cluster.cluster.nuwa));
+  const client = new pg.Client({ host: '127.0.0.1', port, user, password }).on('error', () => {});
+  await client.connect();
+  await client.query('drop table if exists t; drop table if exists made; create table t as from range(2) r(n)');
+  await client.query('begin; delete from t where n = 0; create table made as from t');
+  const { stopped } = await dying.stopAt(point);
+  const lost = expect(client.query('commit')).rejects.toThrow();
+  await stopped;
+  await dying.kill();
+  await lost;
+
+  await removeLeftovers(database.db, cluster.pangu, Date.now() + 2 * DAY_MS);
+  const tables = await ask(survivor, 'show tables');
+  expect(tables.map((table) => (table as unknown[])[0])).toEqual(isCommitted ? ['made', 't'] : ['t']);
+  expect(await ask(survivor, 'select count(n)::int from t')).toEqual([[isCommitted ? 1 : 2]]);
+  expect(await cluster.pangu.glob(`${TABLES_DIRECTORY}/**`)).toHaveLength(tables.length);
 });

@@ -21,6 +21,7 @@ export interface EngineUnderTest {
   engine: SqlEngine;
   pangu: PanguCluster['pangu'];
   db: Database;
+  databaseUrl: string;
   store: TableStore;
   /** Asks as a user who may read everything, and closes the session. */
   ask(sql: string, ...values: DuckDBValue[]): Promise<{ columns: string[]; rows: DuckDBValue[][] }>;
@@ -86,6 +87,7 @@ export async function startEngine(options: Partial<EngineOptions> = {}, sharedDi
     engine,
     pangu,
     db: database.db,
+    databaseUrl: cluster.databaseUrl,
     large,
     failures,
     store,

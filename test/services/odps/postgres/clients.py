@@ -71,7 +71,7 @@ def data_frames():
     frame.to_sql("copied", engine)
     frame.to_sql("copied", engine, if_exists="append")
     copied = pandas.read_sql_table("copied", engine)
-    with engine.connect() as connection:
+    with engine.begin() as connection:
         connection.exec_driver_sql("drop table copied")
     return [len(pandas.read_sql_table("games", engine)), copied["price"].sum(), str(copied["played"].max()), portions]
 
@@ -109,13 +109,13 @@ def with_asyncpg():
 
 
 def schemas():
-    with engine.connect() as connection:
+    with engine.begin() as connection:
         connection.exec_driver_sql("create schema eu")
     pandas.DataFrame({"n": [1, 2]}).to_sql("games", engine, schema="eu", index=False)
     inspector = sqlalchemy.inspect(engine)
     found = [inspector.get_schema_names(), inspector.get_table_names(), inspector.get_table_names("eu")]
     read = pandas.read_sql_table("games", engine, schema="eu")["n"].tolist()
-    with engine.connect() as connection:
+    with engine.begin() as connection:
         connection.exec_driver_sql("drop table eu.games; drop schema eu")
     return [*found, read]
 
@@ -138,9 +138,33 @@ def changed_table():
     return asyncio.run(ask())
 
 
+def failed_replace():
+    pandas.DataFrame({"n": [1, 2]}).to_sql("replaced", engine, index=False)
+    try:
+        pandas.DataFrame({"n": ["3", "four"]}).to_sql("replaced", engine, index=False, if_exists="replace", dtype={"n": sqlalchemy.Integer})
+    except Exception:
+        kept = pandas.read_sql_table("replaced", engine)["n"].tolist()
+    pandas.DataFrame({"m": [5]}).to_sql("replaced", engine, index=False, if_exists="replace")
+    replaced = pandas.read_sql_table("replaced", engine).to_dict("list")
+    with engine.begin() as connection:
+        connection.exec_driver_sql("drop table replaced")
+    return [kept, replaced]
+
+
+def read_only():
+    with psycopg.connect(URL) as connection:
+        connection.read_only = True
+        connection.isolation_level = psycopg.IsolationLevel.SERIALIZABLE
+        level = connection.execute("show transaction_isolation").fetchone()[0]
+        try:
+            connection.execute("delete from games")
+        except psycopg.Error as error:
+            return [level, error.sqlstate]
+
+
 def shown(value):
     return value.hex() if isinstance(value, bytes) else str(value)
 
 
-STEPS = [parameters, binary, server_cursor, cursor_with_hold, copy_binary, pipeline, cancel, inspect, data_frames, with_asyncpg, schemas, changed_table]
+STEPS = [parameters, binary, server_cursor, cursor_with_hold, copy_binary, pipeline, cancel, inspect, data_frames, with_asyncpg, schemas, changed_table, failed_replace, read_only]
 json.dump({step.__name__: step() for step in STEPS}, sys.stdout, default=shown)

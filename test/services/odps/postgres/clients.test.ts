@@ -162,6 +162,8 @@ describe('Python', () => {
     cancel: ['57014', 1],
     schemas: [['eu', 'information_schema', 'public'], ['games'], ['games'], [1, 2]],
     changed_table: [{ a: 77, b: '0.1234567890123456789012345' }, { b: 'abcdefgh', a: 1.5, c: 1.5 }, -3600],
+    failed_replace: [[1, 2], { m: [5] }],
+    read_only: ['serializable', '25006'],
   };
 
   test.for(Object.entries(all))('%s', ([name, expected], { skip }) => {
@@ -177,7 +179,7 @@ describe('JDBC', () => {
     if (!driver || !isInstalled('java')) return;
     const script = fileURLToPath(new URL('jdbc.java', import.meta.url));
     const env = { ...process.env, JDBC_URL: `jdbc:postgresql://${server.address}/feitian?user=ann&password=secret` };
-    lines = (await run('java', ['-cp', driver, script], { env })).stdout.trim().split('\n');
+    lines = (await run('java', ['-Duser.timezone=Europe/Berlin', '-cp', driver, script], { env })).stdout.trim().split('\n');
   });
 
   test('lists tables, reads in steps, ends queries and gets values as they are', ({ skip }) => {
@@ -189,6 +191,7 @@ describe('JDBC', () => {
       'timeout: 57014, then [1]',
       'parameters: [1 1.25 2024-03-02 10:00:00]',
       expect.stringMatching(/^warning: day: text, because "01\/02\/2024"/),
+      'transactions: [5000] after a rollback, 25006 when read-only',
     ]);
   });
 });

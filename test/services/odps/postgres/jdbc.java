@@ -20,6 +20,7 @@ public class Clients {
     step("timeout", Clients::endWithTimeout);
     step("parameters", Clients::askWithParameters);
     step("warning", Clients::warningOf);
+    step("transactions", Clients::changeInVain);
   }
 
   static void step(String name, Step step) throws SQLException {
@@ -68,6 +69,21 @@ public class Clients {
     try (Statement statement = connection.createStatement()) {
       statement.executeQuery("select * from 'pangu://test/days.csv'");
       return statement.getWarnings().getMessage();
+    }
+  }
+
+  static String changeInVain(Connection connection) throws SQLException {
+    connection.setAutoCommit(false);
+    connection.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
+    Statement statement = connection.createStatement();
+    statement.executeUpdate("delete from games");
+    connection.rollback();
+    connection.setReadOnly(true);
+    List<String> count = rows(statement.executeQuery("select count(*) from games"), 1);
+    try {
+      return "deleted " + statement.executeUpdate("delete from games");
+    } catch (SQLException error) {
+      return count + " after a rollback, " + error.getSQLState() + " when read-only";
     }
   }
 
