@@ -9,6 +9,7 @@ const SOAKS: Record<
   connections: () => import('./connections.ts'),
   day: () => import('./day.ts'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
+  'like-postgres': () => import('./like-postgres.ts'),
   machines: () => import('./machines.ts'),
   nuwa: () => import('./nuwa.ts'),
   pangu: () => import('./pangu.ts'),

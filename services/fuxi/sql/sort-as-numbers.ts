@@ -15,7 +15,7 @@ type Columns = ReadonlyMap<string, TableColumn>;
 /** @returns the query as it should run */
 export async function sortedAsNumbers(connection: DuckDBConnection, sql: string, columns: readonly TableColumn[]): Promise<string> {
   const types = new Map(columns.filter(({ also, isNeeded }) => also && !isNeeded).map((column) => [column.name.toLowerCase(), column]));
-  if (types.size === 0 || !/\border\s+by\b|\b(max|min)\s*\(/i.test(sql)) return sql;
+  if (types.size === 0 || !/\b(order|max|min)\b/i.test(sql)) return sql;
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
   const written = String(answer.getRows()[0]![0]);
   const changed = editExactly(written, (description) => withCasts(description, types));

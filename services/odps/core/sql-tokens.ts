@@ -25,7 +25,7 @@ const PIECES = new RegExp(
     '(?<quoted>"[^"]*(?:""[^"]*)*")',
     '(?<open>")',
     String.raw`(?<word>${LETTER}(?:${LETTER}|[\d$])*)`,
-    String.raw`(?<number>\d[\w.]*|\.\d\w*)`,
+    String.raw`(?<number>(?:\d[\w.]*|\.\d\w*)(?:(?<=[\d.][eE])[-+]\d+)?)`,
     String.raw`(?<symbol>::|[\s\S])`,
   ].join('|'),
   'y',

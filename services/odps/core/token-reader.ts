@@ -114,3 +114,7 @@ export class TokenReader {
 /** Whether a token is this word or symbol. */
 export const is = (token: Token | undefined, value: string): boolean =>
   token !== undefined && (token.kind === 'word' || token.kind === 'symbol') && token.value === value;
+
+/** Whether this token ends `is distinct from` or `is not distinct from`, where no table follows. */
+export const isDistinctFrom = (tokens: readonly Token[], at: number): boolean =>
+  is(tokens[at - 1], 'distinct') && (is(tokens[at - 2], 'is') || is(tokens[at - 2], 'not'));

@@ -6,6 +6,8 @@ import type { Part } from './change.ts';
 import { ComposedSql } from './composed-sql.ts';
 import type { TableColumn } from './table-columns.ts';
 
+type Pieces = (string | Part)[];
+
 const NUMBER_TYPE = /^(U?(TINY|SMALL|BIG)INT|U?INTEGER|DECIMAL\([\d,]*\)|FLOAT|DOUBLE)$/;
 /** Other types whose values can be read from the text of any value that fits. */
 const TEXT_TYPE = /^(VARCHAR|BOOLEAN|UUID|INTERVAL|DATE|TIME(STAMP)?(_\w+| WITH TIME ZONE)?)$/;
@@ -16,27 +18,36 @@ const PARAMETER = /^\$(\d+)$/;
 const isReadFromText = (type: string): boolean => NUMBER_TYPE.test(type) || TEXT_TYPE.test(type);
 
 export function valuesQuery(sql: string, rows: readonly (readonly Part[])[], columns: readonly TableColumn[]): ComposedSql {
+  const isTextOrNull = (value: Part | undefined): boolean => !value || TEXT_OR_NULL.test(sql.slice(value.start, value.end));
+  const canDiffer = columns.map((_, place) => rows.length > 1 && !rows.every((row) => isTextOrNull(row[place])));
   const query = new ComposedSql(sql).add('values ');
   for (const [i, row] of rows.entries()) {
-    for (const [place, value] of row.entries())
-      query.add(place > 0 ? ', ' : i > 0 ? ', (' : '(', ...insertedValue(sql, value, columns[place], rows.length));
+    for (const [place, value] of row.entries()) {
+      const [column, written] = [columns[place], sql.slice(value.start, value.end)];
+      query.add(place > 0 ? ', ' : i > 0 ? ', (' : '(');
+      if (column && isReadFromText(column.type)) query.add(...asText(value, written, column));
+      else query.add(...(column && canDiffer[place] ? asOneType(value, written, column) : [value]));
+    }
     query.add(')');
   }
   return query;
 }
 
-function insertedValue(sql: string, value: Part, column: TableColumn | undefined, rowCount: number): (string | Part)[] {
-  const written = sql.slice(value.start, value.end);
-  if (!column || TEXT_OR_NULL.test(written)) return [value];
-  if (isReadFromText(column.type)) return isNumberFor(column, written) ? [`'${written}'`] : ['(', value, ')::varchar'];
-  // Only text can be cast to bytes, so their common type changes none of them.
-  if (rowCount === 1 || column.type === 'BLOB') return [value];
-  if (column.type.endsWith('[]') && isReadFromText(column.type.slice(0, -2))) return ['(', value, ')::varchar[]'];
-  return PARAMETER.test(written) || column.type === 'JSON' ? ['cast(', value, ` as ${column.type})`] : checkedCast(value, column);
+function asText(value: Part, written: string, column: TableColumn): Pieces {
+  if (TEXT_OR_NULL.test(written)) return [value];
+  return isNumberFor(column, written) ? [`'${written}'`] : ['(', value, ')::varchar'];
+}
+
+/** For bytes, JSON and nested values, whose text does not tell whether they fit. */
+function asOneType(value: Part, written: string, column: TableColumn): Pieces {
+  const { type } = column;
+  if (type.endsWith('[]') && isReadFromText(type.slice(0, -2))) return ['(', value, ')::varchar[]'];
+  const hasOwnType = !TEXT_OR_NULL.test(written) && !PARAMETER.test(written);
+  return hasOwnType && type !== 'BLOB' && type !== 'JSON' ? checkedCast(value, column) : ['cast(', value, ` as ${type})`];
 }
 
 /** The value of a column in `update … set`. */
-export function assignedValue(sql: string, value: Part, column: TableColumn): (string | Part)[] {
+export function assignedValue(sql: string, value: Part, column: TableColumn): Pieces {
   const written = sql.slice(value.start, value.end);
   if (isNumberFor(column, written)) return [`'${written}'`];
   if (PARAMETER.test(written) && isReadFromText(column.type)) return ['(', value, ')::varchar'];
@@ -47,7 +58,7 @@ export function assignedValue(sql: string, value: Part, column: TableColumn): (s
 const isNumberFor = ({ type }: TableColumn, written: string): boolean => NUMBER_TYPE.test(type) && NUMBER.test(written);
 
 /** Casts a nested value to its column, and fails if that changes it. The lambda makes sure that the value is computed once. */
-function checkedCast(value: Part, { name, type }: TableColumn): (string | Part)[] {
+function checkedCast(value: Part, { name, type }: TableColumn): Pieces {
   const changes = `typeof(v) <> 'VARCHAR' and cast_to_type(try_cast(v as ${type}), v) is distinct from v`;
   const reason = ` does not fit into the column ${name}, which is ${type}`.replaceAll("'", "''");
   return ['list_transform([', value, `], lambda v: if(${changes}, error(v::varchar || '${reason}'), cast(v as ${type})))[1]`];

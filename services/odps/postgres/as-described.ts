@@ -17,7 +17,7 @@ export async function asDescribed(answer: Answer, described: readonly OutputColu
   // Where a parameter has no type, its column is described as text.
   const fits = (column: OutputColumn, i: number): boolean => isSame(column, i) || described[i]!.type === TEXT;
   // A column that is named after a parameter can be named after what stands for it.
-  const isRenamed = ({ name }: OutputColumn, i: number): boolean => name !== described[i]!.name && !name.includes('$');
+  const isRenamed = ({ name }: OutputColumn, i: number): boolean => name !== described[i]!.name && !/\$\d/.test(name);
   if (columns.length === described.length && columns.every(fits) && !columns.some(isRenamed))
     return { ...answer, columns: columns.map((column, i) => (isSame(column, i) ? column : asText(column))) };
   await rows.close();

@@ -90,7 +90,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     } else if (tokens[at]!.kind === 'string' && tokens[at]!.value.startsWith('{') && is(at + 1, '::') && is(at + 3, '[')) {
       // Texts of arrays have other brackets in the engine.
       at = replace(at, at, quoted(formatList(parseArray(tokens[at]!.value))));
-    } else if (ROW_FUNCTIONS.includes(tokens[at]!.value) && isTable(at)) {
+    } else if (ROW_FUNCTIONS.includes(tokens[at]!.value) && is(at + 1, '(') && isTable(at)) {
       nameColumn(at + 1);
       at++;
     } else if (is(at, 'generate_series', '(') && (is(at - 1, ',') || is(at - 1, 'select'))) {

@@ -20,9 +20,15 @@ const STATES: Readonly<Record<SqlCode, string>> = {
   SourceUnavailable: '58030',
 };
 
+const STATES_BY_CLASS: readonly (readonly [RegExp, string])[] = [
+  [/^Parser Error/i, SQL_STATES.syntaxError],
+  [/^Conversion Error|^Could not convert|^Type .* can't be cast/i, SQL_STATES.invalidText],
+  [/^Out of Range Error/i, SQL_STATES.outOfRange],
+  [/^Invalid Input Error/i, '22023'],
+];
+
 /** The engine's messages say more than its code. */
 const STATES_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
-  [/^Parser Error/i, SQL_STATES.syntaxError],
   [/column .*not found|does not have a column/i, '42703'],
   [/Table with name .* does not exist/i, '42P01'],
   [/Function with name .* does not exist|No function matches/i, '42883'],
@@ -30,8 +36,6 @@ const STATES_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [/Type with name .* does not exist/i, '42704'],
   [/must appear in the GROUP BY/i, '42803'],
   [/Ambiguous reference/i, '42702'],
-  [/^Conversion Error|^Could not convert|^Type .* can't be cast/i, SQL_STATES.invalidText],
-  [/^Out of Range Error/i, SQL_STATES.outOfRange],
   [/Duplicate key|violates (unique|primary key)/i, '23505'],
   [/NOT NULL constraint/i, '23502'],
   [/^Constraint Error/i, '23000'],
@@ -49,12 +53,21 @@ export function toPostgresError(error: unknown, original = '', edited?: EditedSq
   if (error instanceof FeitianError && typeof error.details.hint === 'string') hints.push(error.details.hint);
   const ofCode = error instanceof FeitianError ? STATES[error.code as SqlCode] : undefined;
   const isGeneral = ofCode === undefined || ofCode === SQL_STATES.syntaxError;
-  const ofMessage = isGeneral ? STATES_BY_MESSAGE.find(([pattern]) => pattern.test(text))?.[1] : undefined;
+  const ofMessage = isGeneral ? stateOfMistake(error, text) : undefined;
   return new PostgresError({ sqlState: ofMessage ?? ofCode ?? SQL_STATES.internalError }, message.trim(), {
     hint: hints.join('\n') || undefined,
     position: edited && positionOf(error, original, edited),
     cause: error,
   });
+}
+
+/** The class of DuckDB's error comes first, and what is in quotes is ignored, because a user's value or name can look like any message. */
+function stateOfMistake(error: unknown, text: string): string | undefined {
+  const { details, cause }: Partial<FeitianError> = error instanceof FeitianError ? error : {};
+  if (typeof details?.sqlState === 'string') return details.sqlState;
+  const messages = cause instanceof Error ? [cause.message, text] : [text];
+  const ofClass = STATES_BY_CLASS.find(([pattern]) => messages.some((message) => pattern.test(message)));
+  return (ofClass ?? STATES_BY_MESSAGE.find(([pattern]) => pattern.test(text.replace(/"[^"]*"/g, '""'))))?.[1];
 }
 
 /** Clients count characters, and strings count the two halves of some of them. */

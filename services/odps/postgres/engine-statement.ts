@@ -5,6 +5,7 @@ import type { PreparedSql, PrepareOptions, SqlAnswer, SqlSession } from '../sess
 import { toPostgresError } from './engine-error.ts';
 import { GUESSES, isOpen, type Parameter, planParameter } from './parameters.ts';
 import { type PostgresType, postgresType, typeByOid } from './postgres-types.ts';
+import { translate } from './translate.ts';
 
 /** A statement of a client, prepared in the engine. */
 export interface EngineStatement {
@@ -27,11 +28,24 @@ export interface StatementText extends PrepareOptions {
   readonly signal: AbortSignal;
 }
 
+export async function prepareInEngine(session: Pick<SqlSession, 'prepare'>, text: StatementText): Promise<EngineStatement> {
+  const { edits, notes } = await translate(session, text);
+  const statement = await prepareTyped(session, { ...text, edits });
+  if (notes.length === 0) return statement;
+  return {
+    ...statement,
+    async run(values, signal) {
+      const answer = await statement.run(values, signal);
+      return { ...answer, notes: [...notes, ...(answer.notes ?? [])] };
+    },
+  };
+}
+
 /**
  * Prepares a statement so that each parameter has a type. The engine takes it from the text where it can. Otherwise the client has given one, or it is guessed;
  * then the text is prepared once more, with a cast around the parameter.
  */
-export async function prepareInEngine(session: Pick<SqlSession, 'prepare'>, text: StatementText): Promise<EngineStatement> {
+async function prepareTyped(session: Pick<SqlSession, 'prepare'>, text: StatementText): Promise<EngineStatement> {
   const first = await prepareEdited(session, text, text.edits);
   const types = first.prepared.parameters.map((_, i) => givenType(text, i, first.prepared.parameters[i]!));
   if (first.prepared.parameters.length === 0) return toStatement(first, text, []);

@@ -10,7 +10,7 @@ import { DAYS_MAX, EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatT
 export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean): string {
   if (!binary) {
     const text = bytes.toString('utf8');
-    if (type.item) return formatList(parseArray(text).map((item) => item && parseScalar(item, type.item!)));
+    if (type.item) return formatList(parseArray(text).map((item) => (item === null ? null : parseScalar(item, type.item!))));
     return parseScalar(text, type);
   }
   const reader = new ByteReader(bytes);
@@ -108,18 +108,19 @@ function readTimeWithZone(from: ByteReader): string {
   return `${time}${west > 0 ? '-' : '+'}${two(Math.trunc(minutes / 60))}:${two(minutes % 60)}`;
 }
 
+const ESCAPE = /\\(\\|[0-3][0-7]{2})/g;
+
 /** `\x00ff`, or the older form with octal numbers. */
 function parseBytes(text: string): Buffer {
   if (text.startsWith('\\x')) {
     const hex = text.slice(2).replace(/\s/g, '');
     if (hex.length % 2 !== 0 || /[^0-9a-f]/i.test(hex))
-      throw new PostgresError('invalidText', 'a bytea parameter has wrong hexadecimal digits');
+      throw new PostgresError('invalidText', 'invalid hexadecimal digits in a bytea value');
     return Buffer.from(hex, 'hex');
   }
   const bytes = Buffer.from(text, 'utf8').toString('latin1');
-  const plain = bytes.replace(/\\(\\|[0-3][0-7]{2})/g, (_, what: string) =>
-    what === '\\' ? what : String.fromCharCode(Number.parseInt(what, 8)),
-  );
+  if (bytes.replace(ESCAPE, '').includes('\\')) throw new PostgresError('invalidText', 'invalid backslash in a bytea value');
+  const plain = bytes.replace(ESCAPE, (_, what: string) => (what === '\\' ? what : String.fromCharCode(Number.parseInt(what, 8))));
   return Buffer.from(plain, 'latin1');
 }
 

@@ -48,21 +48,22 @@ export const GUESSES: readonly PostgresType[] = ['text', 'int8', '_int8', '_text
 export function parameterValue(bytes: Buffer | null, { type, textType, engineType, castTo }: Parameter, binary: boolean): DuckDBValue {
   if (bytes === null) return null;
   const text = parameterText(bytes, binary ? type : textType, binary);
-  if (castTo === NUMERIC.sql && /[1-9]/.test(digitsBeyondScale(text)))
-    throw new PostgresError(
-      'outOfRange',
-      `a numeric parameter has more than ${NUMERIC_SCALE} decimals; send it as text, with a cast to its type`,
-    );
+  if (castTo !== undefined) refuseRounding(text, castTo);
   return engineType ? engineValue(text, engineType) : text;
 }
 
-/** What a numeric becomes where the query does not say how many decimals it has. The engine would round further ones. */
-const NUMERIC = postgresType('numeric');
-const NUMERIC_SCALE = 18;
-
-function digitsBeyondScale(text: string): string {
-  const { value = 0n, scale = 0 } = toDecimal(text.trim()) ?? {};
-  return scale > NUMERIC_SCALE ? String(value).slice(NUMERIC_SCALE - scale) : '';
+/** The engine would round a number, or the items of an array, to the decimals of the type. */
+function refuseRounding(text: string, castTo: string): void {
+  const [isExact, decimals = '0'] = /^(?:decimal\(\d+, ?(\d+)\)|\w*int|integer)(?:\[\])?$/i.exec(castTo) ?? [];
+  if (!isExact) return;
+  for (const number of text.match(/[\d.]+(?:e[-+]?\d+)?/gi) ?? []) {
+    const { value = 0n, scale = 0 } = toDecimal(number) ?? {};
+    if (scale > Number(decimals) && value % 10n ** BigInt(scale - Number(decimals)) !== 0n)
+      throw new PostgresError(
+        'outOfRange',
+        `a numeric parameter has more than ${decimals} decimals; send it as text, with a cast to its type`,
+      );
+  }
 }
 
 function engineValue(text: string, type: DuckDBType): DuckDBValue {
@@ -79,6 +80,8 @@ function engineValue(text: string, type: DuckDBType): DuckDBValue {
     const special = /^([-+]?)(inf|infinity)$/i.exec(trimmed);
     const number = special ? Number(`${special[1]}Infinity`) : Number(trimmed);
     if (trimmed === '' || (Number.isNaN(number) && !/^nan$/i.test(trimmed))) throw invalid();
+    if (!special && Math.abs(number) === Number.POSITIVE_INFINITY)
+      throw new PostgresError('outOfRange', `"${text.slice(0, 100)}" is out of range for type ${name}`);
     return number;
   }
   if (type.typeId === Id.DECIMAL) {
@@ -113,7 +116,7 @@ function integer(value: bigint, type: DuckDBType): DuckDBValue {
 const DIGITS_MAX = 38;
 
 /** With all its digits, whatever the scale of the column: 1.234 is not equal to 1.23. */
-function toDecimal(text: string): DuckDBDecimalValue | undefined {
+export function toDecimal(text: string): DuckDBDecimalValue | undefined {
   const [, sign, whole = '', decimals = '', power = '0'] = /^([-+]?)(\d*)\.?(\d*)(?:e([-+]?\d{1,3}))?$/i.exec(text) ?? [];
   if (whole + decimals === '') return undefined;
   const scale = Math.max(0, decimals.length - Number(power));
@@ -121,6 +124,6 @@ function toDecimal(text: string): DuckDBDecimalValue | undefined {
     .padEnd(whole.length + decimals.length + Math.max(0, Number(power) - decimals.length), '0')
     .replace(/^0+(?=\d)/, '');
   const width = Math.max(digits.length, scale, 1);
-  if (width > DIGITS_MAX) throw new PostgresError('outOfRange', `a numeric parameter has more than ${DIGITS_MAX} digits`);
+  if (width > DIGITS_MAX) throw new PostgresError('outOfRange', `a numeric has more than ${DIGITS_MAX} digits`);
   return new DuckDBDecimalValue(BigInt(`${sign === '-' ? '-' : ''}${digits}`), width, scale);
 }

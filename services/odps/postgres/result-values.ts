@@ -49,7 +49,7 @@ function formatsOf(type: DuckDBType, seen: PostgresType): ValueFormats {
     case 'float4':
       return { text: (value) => shortestFloat(value as number), binary: (value, to) => to.float(value as number) };
     case 'float8':
-      return { text: String, binary: (value, to) => to.double(value as number) };
+      return { text: (value) => floatText(value as number), binary: (value, to) => to.double(value as number) };
     case 'numeric':
       return { text: String, binary: (value, to) => writeNumeric(to, String(value)) };
     case 'date':
@@ -127,9 +127,11 @@ export function writeValue(to: ByteWriter, value: DuckDBValue, write: (value: Du
   else to.withLength(() => write(value, to));
 }
 
+const floatText = (value: number): string => (Object.is(value, -0) ? '-0' : String(value));
+
 /** The fewest digits that give the same number in four bytes. */
 function shortestFloat(value: number): string {
-  if (!Number.isFinite(value)) return String(value);
+  if (!Number.isFinite(value) || value === 0) return floatText(value);
   for (let digits = 6; digits < 9; digits++) {
     const rounded = Number(value.toPrecision(digits));
     if (Math.fround(rounded) === value) return String(rounded);

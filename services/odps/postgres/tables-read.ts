@@ -2,7 +2,7 @@
 import { READERS } from '../core/read-file-options.ts';
 import { closing } from '../core/rename-tables.ts';
 import type { Token } from '../core/sql-tokens.ts';
-import { is } from '../core/token-reader.ts';
+import { is, isDistinctFrom } from '../core/token-reader.ts';
 
 /** A table, a path, or a function that reads files. */
 export interface TableUse {
@@ -37,7 +37,7 @@ export function tablesRead(tokens: readonly Token[]): TableUse[] {
     } else if (is(token, ')') || is(token, ']')) {
       if (scopes.length > 1) scopes.pop();
     } else if (word === 'from') {
-      expectsTable = scope.isQuery && !(is(before, 'distinct') && (is(tokens[at - 2], 'is') || is(tokens[at - 2], 'not')));
+      expectsTable = scope.isQuery && !isDistinctFrom(tokens, at);
       scope.isInFrom ||= expectsTable;
     } else if (AFTER_FROM.has(word) && !is(tokens[at + 1], 'ordinality')) {
       scope.isQuery ||= word === 'select' || word === 'with';

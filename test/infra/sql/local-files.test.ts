@@ -12,6 +12,7 @@ test.each([
   ["select extract(year from 'a.csv'), trim(both from 'b.csv')", []],
   ["select * from (select * from 'a.csv') t, (from 'b.csv')", ['a.csv', 'b.csv']],
   ["from read_csv('a.csv', delim = ';'), read_json('pangu://local/b')", ['a.csv']],
+  ["from 'a.csv' where name is distinct from 'b.csv'", ['a.csv']],
   ["describe 'a.csv'", ['a.csv']],
   ["from 'pangu://local/a.csv' union all from 'oss://b/c.csv'", []],
   ["with t as (from 'a.csv') select 'b.csv', x from t group by 'c.csv'", ['a.csv']],

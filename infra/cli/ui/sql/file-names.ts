@@ -1,6 +1,6 @@
 import { READERS } from '../../../../services/odps/core/read-file-options.ts';
 import { sqlTokens, type Token } from '../../../../services/odps/core/sql-tokens.ts';
-import { is } from '../../../../services/odps/core/token-reader.ts';
+import { is, isDistinctFrom } from '../../../../services/odps/core/token-reader.ts';
 
 /** A table or query comes next. */
 const BEFORE_TABLES: readonly string[] = ['from', 'join', 'describe', 'desc', 'summarize'];
@@ -27,7 +27,8 @@ export function fileNames(sql: string): Token[] {
     } else if (kind === 'symbol' && value === ')') {
       if (levels.length > 1) levels.pop();
     } else if (level.isFunction) {
-    } else if (kind === 'word' && BEFORE_TABLES.includes(value)) Object.assign(level, { isNext: true, isList: true });
+    } else if (kind === 'word' && BEFORE_TABLES.includes(value) && !isDistinctFrom(tokens, i))
+      Object.assign(level, { isNext: true, isList: true });
     else if (kind === 'symbol' && value === ',') level.isNext = level.isList;
     else {
       if (level.isNext && (kind === 'string' || kind === 'quoted') && !value.includes('://')) found.push(token);

@@ -40,6 +40,21 @@ test.each([
   await odps.ask('drop table parts');
 });
 
+test('an overwrite of a day conflicts with another one of any of its regions, and not with other days', async () => {
+  await odps.ask('create table regions (n int, day int, region text) partitioned by (day, region)');
+  const [table] = await odps.store.read(['regions']);
+  await odps.ask("insert overwrite regions partition (day = 1) select 1, 'eu'");
+  const overwrite = (day: string) =>
+    odps.store.publish(table!.id, {
+      change: 'overwrite',
+      add: [],
+      remove: [],
+      replaced: { version: table!.version, partitions: [{ 0: day }] },
+    });
+  await expect(overwrite('1')).rejects.toMatchObject({ code: 'Conflict' });
+  await overwrite('2');
+});
+
 test('no update is lost, and no row', async () => {
   await odps.ask('create table counts as select 0 as n, 0 as changes');
   const changed = await atOnce([

@@ -53,6 +53,32 @@ test('an inserted value does not depend on the values of other rows', async () =
   expect(await textsOf('from others')).toEqual(['1 month 2 days|[1, 2]']);
 });
 
+test('times, lists and structs are converted one by one', async () => {
+  await odps.ask('create table apart (seen timestamp, zoned timestamptz, ids bigint[], pair struct(id bigint))');
+  await odps.ask(`insert into apart values (date '2026-01-01', timestamp '2026-01-01', [1e3], {id: 1e3},),
+    ('2026-01-02 10:30', '2026-01-02 10:30:00+02', [9007199254740993], {id: 9007199254740993}), (null, null, '[1]', null),`);
+  expect(await textsOf('select seen::text, zoned::text, ids::text, pair.id from apart')).toEqual([
+    '2026-01-01 00:00:00|2026-01-01 00:00:00+00|[1000]|1000',
+    '2026-01-02 10:30:00|2026-01-02 08:30:00+00|[9007199254740993]|9007199254740993',
+    'null|null|[1]|null',
+  ]);
+});
+
+test.each([
+  ['date', "('2026-01-01'), (timestamp '2026-01-01 10:30')"],
+  ['date', "('0044-03-15 BC')"],
+  ['timestamp', "('2026-01-01 10:30:00.1234567')"],
+  ['decimal(38, 2)', '(12345678901234567890.001)'],
+  ['real', '(1e39)'],
+  ['int[]', "('[1.5]')"],
+  ['struct(a int)', '({a: 1}), ({a: 1.5})'],
+  ['blob', "('\\x6869')"],
+])('a column of the type %s refuses %s', async (type, rows) => {
+  await odps.ask('drop table if exists narrow');
+  await odps.ask(`create table narrow (v ${type})`);
+  await expect(odps.ask(`insert into narrow values ${rows}`)).rejects.toThrow('does not fit into the column v');
+});
+
 test('long ids stay whole beside Parquet files with doubles', async () => {
   const files = ['select 9007199254740993 as id union all select 2', 'select unnest([1.5, 2])::double as id'];
   for (const [i, query] of files.entries()) await odps.pangu.writeFile(`/ids/${i}.parquet`, await parquetOf(query), { parents: true });

@@ -63,6 +63,39 @@ test('insert overwrite replaces partitions, and leaves the others', async () => 
     await expect(odps.ask(sql!), sql).rejects.toThrow(message);
 });
 
+test.each([
+  ["partition (day = 1) select 9, 'eu'", '1 eu 9, 2 eu 3, 2 us 4'],
+  ["partition (day = 1) select 9, 'eu' where false", '2 eu 3, 2 us 4'],
+  ["partition (day) select 9, 1, 'eu'", '1 eu 9, 2 eu 3, 2 us 4'],
+  ["partition (region = 'us') select 9, 3", '1 eu 1, 2 eu 3, 3 us 9'],
+  ["partition (day = 1, region) select 9, 'eu'", '1 eu 9, 1 us 2, 2 eu 3, 2 us 4'],
+  ["partition (region, day) values (9, '1', 2)", '1 eu 1, 1 us 2, 2 1 9, 2 eu 3, 2 us 4'],
+])('the named columns select what is replaced, in their written order: %s', async (rest, expected) => {
+  await run(
+    'create table if not exists sales (n int, day int, region text) partitioned by (day, region)',
+    "insert overwrite sales values (1, 1, 'eu'), (2, 1, 'us'), (3, 2, 'eu'), (4, 2, 'us')",
+    `insert overwrite sales ${rest}`,
+  );
+  expect(await run("select string_agg(concat_ws(' ', day, region, n), ', ' order by day, region) from sales")).toEqual([[expected]]);
+});
+
+test.each([
+  ['boolean', 'true'],
+  ['double', '1e20'],
+  ['decimal(10, 2)', '1.5'],
+  ['timestamptz', "'2026-01-01 10:00:00+02'"],
+  ['text', "''"],
+  ['text', "'a/b c%'"],
+])('a partition of the type %s is found by the value %s', async (type, value) => {
+  await run(
+    'drop table if exists typed',
+    `create table typed (n int, p ${type}) partitioned by (p)`,
+    `insert into typed values (1, ${value}), (2, null)`,
+    `insert overwrite typed partition (p = ${value}) select 3`,
+  );
+  expect(await run('select n from typed order by n')).toEqual([[2], [3]]);
+});
+
 test('a query fetches only the partitions that it needs', async () => {
   const values = "values ('2026-01-01', 1), ('2026-01-02', 2), ('2026-02-01', 4)";
   await run(`create table days partitioned by (day) as select * from (${values}) as given(day, n)`);

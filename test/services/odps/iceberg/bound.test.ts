@@ -26,6 +26,9 @@ test.each([
   ['date', '12024-01-01'],
   ['date', '0044-03-15 (BC)'],
   ['timestamp', 'infinity'],
+  ['double', '-inf'],
+  ['double', 'nan'],
+  ['float', 'inf'],
   ['timestamptz', '2024-01-01 00:00:00+05:30'],
   ['uuid', '00000000-0000-0000-0000-000000000001'],
 ])('of type %s, %s is left out', (type, value) => {

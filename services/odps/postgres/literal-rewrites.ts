@@ -1,0 +1,69 @@
+/**
+ * Literals that DuckDB reads in another way than Postgres: `'\x6869'` as bytes, `'{1,2}'` as an array, `'0044-03-15 BC'` as a date. In a column of text, the same
+ * literals must stay as they are. So the type decides, which is either written as a cast or inferred by the engine.
+ */
+import { type DuckDBType, DuckDBTypeId as Id } from '@duckdb/node-api';
+import { quoted } from '../../fuxi/client.ts';
+import type { Token } from '../core/sql-tokens.ts';
+import { is } from '../core/token-reader.ts';
+import type { Cast } from './casts.ts';
+import { parameterText } from './parameter-text.ts';
+import { isOpen } from './parameters.ts';
+import { type PostgresType, postgresType, postgresTypeOf } from './postgres-types.ts';
+import type { Rewrite } from './type-rewrites.ts';
+
+const HEX_BYTES = /^\\x[\da-f\s]*$/i;
+/** Postgres refuses `'\xAA\xBB'`, so it can keep the meaning that it has in DuckDB. */
+const DUCKDB_BYTES = /^\\x.*\\x/s;
+/** Bytes, an array that is no JSON object, a date before the first year, and an interval with both signs. */
+const SPECIAL = /^\\x|\\\\|\\[0-3][0-7]{2}|^\s*\{(?!\s*"[^"]*"\s*:)|^\d.* BC$|^-\d+ \w+ .*\+\d/;
+/** DuckDB reads such a number as a decimal, and its cast to a double can miss the nearest one. */
+const LONG_NUMBER = /^(?=[\d.]{17})\d*\.\d+$/;
+
+const TYPES: Readonly<Record<string, string>> = {
+  bytea: 'bytea',
+  date: 'date',
+  timestamp: 'timestamp',
+  timestamptz: 'timestamptz',
+  interval: 'interval',
+};
+
+const hasLiteral = (tokens: readonly Token[], { operand: [first, last] }: Cast): boolean =>
+  first === last && tokens[first]!.kind === 'string';
+
+/** For literals with a cast. Errors: PostgresError, if Postgres would refuse one. */
+export function castLiteralRewrites(tokens: readonly Token[], casts: readonly Cast[]): Rewrite[] {
+  return casts.flatMap((cast) => {
+    if (!hasLiteral(tokens, cast)) return [];
+    const literal = tokens[cast.operand[0]]!;
+    const { value } = tokens[cast.type[0]]!;
+    const name = Object.hasOwn(TYPES, value) ? TYPES[value]! : 'text';
+    return rewriteAs(literal, postgresType(is(tokens[cast.type[1]], ']') ? `_${name}` : name), '');
+  });
+}
+
+/** The literals without a cast whose meaning depends on their type. */
+export function untypedLiterals(tokens: readonly Token[], casts: readonly Cast[]): Token[] {
+  const typed = new Set(casts.filter((cast) => hasLiteral(tokens, cast)).map(({ operand }) => operand[0]));
+  // The engine itself reads the numbers of `insert … values` exactly, and there can be very many.
+  const hasRows = is(tokens[0], 'insert') && !tokens.some((token) => is(token, 'select'));
+  return tokens.filter(({ kind, value }, at) =>
+    kind === 'string' ? !typed.has(at) && SPECIAL.test(value) : kind === 'number' && !hasRows && LONG_NUMBER.test(value),
+  );
+}
+
+/** @param type what the engine expects in the place of the literal, if it could tell */
+export function untypedLiteralRewrites(literal: Token, type: DuckDBType | undefined): Rewrite[] {
+  const { kind, value, start, end } = literal;
+  if (kind === 'number') return type?.typeId === Id.DOUBLE ? [{ edits: [{ start, end, text: `('${value}'::double)` }] }] : [];
+  if (type && !isOpen(type)) return rewriteAs(literal, postgresTypeOf(type), type.typeId === Id.BLOB ? '::blob' : '');
+  return HEX_BYTES.test(value)
+    ? [{ edits: [], note: "a literal that begins with \\x is not read as bytea here. For bytes, write '\\x…'::bytea" }]
+    : [];
+}
+
+function rewriteAs({ value, start, end }: Token, type: PostgresType, cast: string): Rewrite[] {
+  const isDuckDbs = type.item ? !value.trimStart().startsWith('{') : type.name === 'bytea' && DUCKDB_BYTES.test(value);
+  const text = isDuckDbs ? value : parameterText(Buffer.from(value), type, false);
+  return text === value && cast === '' ? [] : [{ edits: [{ start, end, text: quoted(text) + cast }] }];
+}

@@ -1,0 +1,57 @@
+import type { DuckDBType } from '@duckdb/node-api';
+import { type Edit, EditedSql } from '../core/edited-sql.ts';
+import type { Token } from '../core/sql-tokens.ts';
+import { is } from '../core/token-reader.ts';
+import type { SqlSession } from '../session-contract.ts';
+import { findCasts } from './casts.ts';
+import type { StatementText } from './engine-statement.ts';
+import { castLiteralRewrites, untypedLiteralRewrites, untypedLiterals } from './literal-rewrites.ts';
+import { type Rewrite, typeRewrites } from './type-rewrites.ts';
+
+export interface Translation {
+  /** With those that the statement had before. */
+  readonly edits: readonly Edit[];
+  readonly notes: readonly string[];
+}
+
+/** Gives the type names and literals of a statement the meaning that they have in Postgres. */
+export async function translate(session: Pick<SqlSession, 'prepare'>, text: StatementText): Promise<Translation> {
+  const { original, tokens } = text;
+  const isFree = ({ edits }: Rewrite): boolean => !edits.some((edit) => text.edits.some((given) => overlap(edit, given)));
+  const casts = findCasts(tokens);
+  const written = [...typeRewrites(original, tokens, casts), ...castLiteralRewrites(tokens, casts)].filter(isFree);
+  const edits = [...text.edits, ...written.flatMap((rewrite) => rewrite.edits)];
+  const literals = takesParameters(tokens)
+    ? untypedLiterals(tokens, casts).filter((token) => !edits.some((edit) => overlap(edit, token)))
+    : [];
+  const types = literals.length > 0 ? await inferTypes(session, { ...text, edits }, literals) : [];
+  const inferred = literals.flatMap((literal, i) => untypedLiteralRewrites(literal, types[i]));
+  const notes = [...written, ...inferred].flatMap(({ note }) => note ?? []);
+  return { edits: [...edits, ...inferred.flatMap((rewrite) => rewrite.edits)], notes: [...new Set(notes)] };
+}
+
+const overlap = (a: Pick<Edit, 'start' | 'end'>, b: Pick<Edit, 'start' | 'end'>): boolean => a.start < b.end && b.start < a.end;
+
+/** The texts in comments and functions are no values. */
+const takesParameters = (tokens: readonly Token[]): boolean =>
+  !is(tokens[0], 'comment') && !(is(tokens[0], 'create') && (is(tokens[1], 'function') || is(tokens[3], 'function')));
+
+/** Prepares the statement with parameters in the place of the literals, so that the engine tells their types. */
+async function inferTypes(
+  session: Pick<SqlSession, 'prepare'>,
+  { original, tokens, edits, signal }: StatementText,
+  literals: readonly Token[],
+): Promise<readonly DuckDBType[]> {
+  const count = tokens.reduce((most, { kind, value }) => (kind === 'parameter' ? Math.max(most, Number(value)) : most), 0);
+  const parameters = literals.map(({ start, end }, i) => ({ start, end, text: ` $${count + i + 1} ` }));
+  // A view takes no parameters, but its query does.
+  const query = is(tokens[0], 'create') ? tokens[tokens.findIndex((token) => is(token, 'as')) + 1] : tokens[0];
+  const { sql } = new EditedSql(original, (query ?? tokens[0]!).start, tokens.at(-1)!.end, [...edits, ...parameters]);
+  try {
+    const prepared = await session.prepare(sql, signal);
+    prepared.close();
+    return prepared.parameters.slice(count);
+  } catch {
+    return []; // no parameter may stand there, or the statement itself fails next
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Type names that mean something else in DuckDB than in Postgres. There, `float` has 4 bytes, `numeric` has three decimals, and a cast to `bytea` reads only the first
+ * pair of hexadecimal digits as a byte.
+ */
+import type { Part } from '../core/change.ts';
+import type { Edit } from '../core/edited-sql.ts';
+import { readChange } from '../core/read-change.ts';
+import type { Token } from '../core/sql-tokens.ts';
+import { is } from '../core/token-reader.ts';
+import type { Cast, Span } from './casts.ts';
+import { toDecimal } from './parameters.ts';
+
+/** Edits that only work together, and what the client should be told about them. */
+export interface Rewrite {
+  readonly edits: readonly Edit[];
+  readonly note?: string | undefined;
+}
+
+/** DuckDB has no numeric without a scale, and a product has the decimals of all its factors. With ten, three factors still fit into 38 digits. */
+const FACTOR_SCALE = 10;
+/** Holds every digit of a double from 0.01 on. */
+const CAST_SCALE = 18;
+const NUMERIC_NAMES: readonly string[] = ['numeric', 'decimal', 'dec'];
+
+const decimal = (scale: number): string => `decimal(38, ${scale})`;
+const ADVICE = 'For other limits, write numeric(precision, scale) or double precision';
+const COLUMN_NOTE = `numeric without a precision is numeric(38, ${FACTOR_SCALE}) here, so values with more decimals are refused. ${ADVICE}`;
+const castNote = (scale: number): string => `a cast to numeric without a precision rounds to ${scale} decimals here. ${ADVICE}`;
+
+/** The rest of `list_transform([operand`. The lambda makes sure that the operand is computed once. */
+const AS_BYTES = String.raw`], lambda v: case when typeof(v) <> 'VARCHAR' then v::blob
+  when regexp_full_match(v::varchar, '\\x([0-9a-fA-F]{2})*') then unhex(substr(v::varchar, 3))
+  when not contains(v::varchar, '\') then encode(v::varchar) else v::blob end)[1]`;
+
+export function typeRewrites(original: string, tokens: readonly Token[], casts: readonly Cast[]): Rewrite[] {
+  const defined = definedTypes(original, tokens).map((type) => renamed(tokens, type, FACTOR_SCALE, COLUMN_NOTE));
+  return [...defined, ...casts.map((cast) => castRewrite(tokens, cast))].filter(({ edits }) => edits.length > 0);
+}
+
+function castRewrite(tokens: readonly Token[], cast: Cast): Rewrite {
+  const [first, last] = cast.type;
+  const name = first === last ? tokens[first]!.value : '';
+  if (NUMERIC_NAMES.includes(name)) return numericCast(tokens, cast);
+  if (name === 'bytea') return bytesCast(tokens, cast);
+  return renamed(tokens, cast.type, CAST_SCALE, castNote(CAST_SCALE));
+}
+
+/** Also within arrays and structs. @param note is told if the type has a numeric */
+function renamed(tokens: readonly Token[], [first, last]: Span, scale: number, note: string): Rewrite {
+  // A bracket gives a precision, and a further word shows that this one names a field.
+  const names = tokens
+    .slice(first, last + 1)
+    .filter((_, i, type) => !type[i + 1] || [',', ')', '[', 'array'].some((each) => is(type[i + 1], each)));
+  const floats = names.filter(({ value }) => value === 'float');
+  const numerics = names.filter(({ value }) => NUMERIC_NAMES.includes(value));
+  const edits = [...floats.map((name) => replace(name, name, 'double')), ...numerics.map((name) => replace(name, name, decimal(scale)))];
+  return { edits, note: numerics.length > 0 ? note : undefined };
+}
+
+function numericCast(tokens: readonly Token[], { whole, operand, type }: Cast): Rewrite {
+  const name = tokens[type[0]]!;
+  const [first, last] = [tokens[operand[0]]!, tokens[operand[1]]!];
+  const literal = numberLiteral(tokens.slice(operand[0], operand[1] + 1));
+  if (literal) {
+    // The cast can become the type of a new column, which later rows must fit too.
+    const scale = Math.max(literal.scale, is(tokens[0], 'create') ? FACTOR_SCALE : 0);
+    return { edits: [replace(first, last, `'${literal}'`), replace(name, name, decimal(scale))] };
+  }
+  if (first === last && is(first, 'null')) return { edits: [replace(name, name, decimal(FACTOR_SCALE))] };
+  const scale = is(tokens[whole[0] - 1], '*') || is(tokens[whole[1] + 1], '*') ? FACTOR_SCALE : CAST_SCALE;
+  const note = isRoundedAnyway(tokens, whole) ? undefined : castNote(scale);
+  if (first === last && (first.kind === 'parameter' || first.kind === 'string'))
+    return { edits: [replace(name, name, decimal(scale))], note };
+  // The text of a double has the digits that people expect. A direct cast would turn 1234567.89 into 1234567.889999999897.
+  const asText = is(tokens[type[0] - 1], '::') ? [after(last, '::varchar')] : [before(first, '('), after(last, ')::varchar')];
+  return { edits: [...asText, replace(name, name, decimal(scale))], note };
+}
+
+function numberLiteral(operand: readonly Token[]): ReturnType<typeof toDecimal> {
+  const isText = operand.length === 1 && operand[0]!.kind === 'string';
+  // A sign is a token of its own. `toDecimal` refuses any other arithmetic.
+  const isNumber = operand.every((token) => token.kind === 'number' || is(token, '-') || is(token, '+'));
+  return isText || isNumber ? toDecimal(operand.map(({ value }) => value.trim()).join('')) : undefined;
+}
+
+/** `round(x::numeric, 2)`, the usual way to round a double in Postgres. */
+function isRoundedAnyway(tokens: readonly Token[], [first, last]: Span): boolean {
+  if (!is(tokens[first - 2], 'round') || !is(tokens[first - 1], '(')) return false;
+  const [comma, decimals, end] = tokens.slice(last + 1, last + 4);
+  return is(comma, ')') || (is(comma, ',') && Number(decimals?.value) <= CAST_SCALE && is(end, ')'));
+}
+
+/** For computed values. Literals and parameters are converted before the engine sees them. */
+function bytesCast(tokens: readonly Token[], { whole, operand }: Cast): Rewrite {
+  const [first, last] = [tokens[operand[0]]!, tokens[operand[1]]!];
+  if (first === last && (first.kind === 'string' || first.kind === 'parameter' || is(first, 'null'))) return { edits: [] };
+  const tail = whole[0] < operand[0] && is(tokens[whole[0]], 'try_cast') ? AS_BYTES.replaceAll('v::blob', 'try_cast(v as blob)') : AS_BYTES;
+  const head = { start: tokens[whole[0]]!.start, end: first.start, text: 'list_transform([' };
+  return { edits: [head, replace(tokens[operand[1] + 1]!, tokens[whole[1]]!, tail)] };
+}
+
+/** The types of new columns and functions. */
+function definedTypes(original: string, tokens: readonly Token[]): Span[] {
+  if (!is(tokens[0], 'create') && !is(tokens[0], 'alter')) return [];
+  const offset = tokens[0]!.start;
+  return typesIn(original.slice(offset, tokens.at(-1)!.end)).map(({ start, end }) => [
+    tokens.findIndex((token) => token.start === offset + start),
+    tokens.findIndex((token) => token.end === offset + end),
+  ]);
+}
+
+function typesIn(sql: string): Part[] {
+  try {
+    const change = readChange(sql);
+    if (change?.kind === 'create table') return change.columns.map(({ type }) => type);
+    if (change?.kind === 'create function') return [...change.parameters.map(({ type }) => type), change.returns];
+    return change?.kind === 'add column' ? [change.column.type] : [];
+  } catch {
+    return []; // the engine reports the mistake, with its position
+  }
+}
+
+const replace = (first: Token, last: Token, text: string): Edit => ({ start: first.start, end: last.end, text });
+const before = ({ start }: Token, text: string): Edit => ({ start, end: start, text });
+const after = ({ end }: Token, text: string): Edit => ({ start: end, end, text });
