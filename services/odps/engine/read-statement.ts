@@ -7,7 +7,7 @@ import { type Node, nodesIn, quoted } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import { EditedSql } from '../core/edited-sql.ts';
 import { withoutStars } from '../core/rename-tables.ts';
-import { sqlTokens } from '../core/sql-tokens.ts';
+import { sqlTokens, type Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import { type Mistake, mistakeIn, placeOf } from './errors.ts';
 import { isReader, type NamedTables, type NamingOptions, nameTables } from './name-tables.ts';
@@ -53,12 +53,18 @@ async function parse(connection: DuckDBConnection, sql: string): Promise<Node> {
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
   const parsed = JSON.parse(String(answer.getRows()[0]![0])) as Mistake & { statements?: { node: Node }[] };
   if (parsed.error_type === 'parser') throw mistakeIn(sql, parsed);
-  if (parsed.error) throw new SqlError('InvalidSql', sqlTokens(sql).some((token) => is(token, 'pivot')) ? PIVOT_VALUES : ONLY_QUERIES);
+  if (parsed.error) throw new SqlError('InvalidSql', refusalOf(sqlTokens(sql)));
   if (parsed.statements?.length !== 1)
     throw new SqlError('InvalidSql', parsed.statements?.length === 0 ? 'there is no statement' : 'send one statement at a time');
   return parsed.statements[0]!.node;
 }
 
+function refusalOf(tokens: readonly Token[]): string {
+  if (['begin', 'start', 'commit', 'end', 'rollback', 'abort'].some((word) => is(tokens[0], word))) return NO_TRANSACTIONS;
+  return tokens.some((token) => is(token, 'pivot')) ? PIVOT_VALUES : ONLY_QUERIES;
+}
+
+const NO_TRANSACTIONS = 'each statement is committed at once here; for transactions, use a Postgres client such as psql';
 const ONLY_QUERIES = 'only queries and changes of tables are answered here';
 /** The columns of a result must be known before the query runs. */
 const PIVOT_VALUES = "a pivot must list the values that become columns, as in: pivot sales on city in ('Paris', 'Rome') using sum(amount)";

@@ -43,7 +43,7 @@ export interface Runs {
   close(): void;
 }
 
-/** One client. Its queries are independent of each other, so several of them can be read at the same time. */
+/** One client. Its statements run one after the other, but several of their results can be read at the same time. */
 export class Session implements SqlSession {
   readonly #services: () => Promise<QueryServices>;
   readonly #tables: SessionStore;
@@ -141,7 +141,7 @@ export class Session implements SqlSession {
             return { columns: [], rows: noRows(), ...(await prepared.run(values, signal)) };
           } finally {
             this.#epoch++;
-            if (!this.#tables.transaction) await this.#tables.rollback();
+            if (!this.#tables.transaction) await this.#tables.discardUnpublished();
           }
         }),
     };
@@ -197,7 +197,7 @@ export class Session implements SqlSession {
       run: async (values, signal) => {
         const query = ready;
         ready = undefined;
-        const isPresent = query && !mayBeOld && epoch === this.#epoch && (await isCurrent(query, this.#tables.store));
+        const isPresent = query && !mayBeOld && epoch === this.#epoch && (await isCurrent(query, this.#user, this.#tables.store));
         if (query && !isPresent) await this.#close(query);
         if (query && isPresent) {
           try {
@@ -289,9 +289,11 @@ export class Session implements SqlSession {
   }
 }
 
-/** Whether the query would find the same tables and functions now. */
-const isCurrent = async ({ stored, functions }: OpenQuery, store: TableStore): Promise<boolean> =>
-  (await store.arePresent(stored)) && isDeepStrictEqual(await store.functions.read(functions.map(({ name }) => name)), functions);
+/** Whether the query would find the same quota group, tables and functions now. */
+const isCurrent = async ({ quotaGroup, stored, functions }: OpenQuery, user: SqlUser, store: TableStore): Promise<boolean> =>
+  quotaGroup === (user.quotaGroup?.() ?? quotaGroup) &&
+  (await store.arePresent(stored)) &&
+  isDeepStrictEqual(await store.functions.read(functions.map(({ name }) => name)), functions);
 
 async function* noRows(): AsyncGenerator<never> {}
 

@@ -1,4 +1,5 @@
 /** The tables as one session sees them: through its transaction, or else as they are. It also deletes the files that the session has stored but not published. */
+import assert from 'node:assert/strict';
 import { SqlError } from '../contract.ts';
 import type { IsolationLevel } from '../session-contract.ts';
 import type { TableFile } from './stored-table.ts';
@@ -64,9 +65,14 @@ export class SessionStore {
     }
   }
 
-  /** Ends the transaction if there is one, and deletes all unpublished files. */
+  /** Ends the transaction if there is one. */
   async rollback(): Promise<void> {
     this.#transaction = undefined;
+    await this.discardUnpublished();
+  }
+
+  /** Only call it while no statement runs and no transaction is open. */
+  async discardUnpublished(): Promise<void> {
     const paths = [...this.#unpublished];
     this.#unpublished.clear();
     await this.#shared.discard(paths);
@@ -74,7 +80,7 @@ export class SessionStore {
 
   /** Only a refusal proves that nothing was published. After a lost connection the commit may still succeed, so its files must stay. */
   async #publishing(files: readonly TableFile[], publish: () => Promise<void>): Promise<void> {
-    for (const { path } of files) this.#unpublished.delete(path);
+    for (const { path } of files) assert(this.#unpublished.delete(path), `${path} was discarded before it was published`);
     try {
       await publish();
     } catch (error) {

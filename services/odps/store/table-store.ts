@@ -19,7 +19,7 @@ import { discardFiles, storeFiles } from './store-files.ts';
 import type { StateChoice, StoredTable, TableFile } from './stored-table.ts';
 import { Transaction } from './transaction.ts';
 
-/** What a transaction has a view of its own of. */
+/** Definitions and lists of files. Each transaction has its own view of them. */
 export interface Catalogue {
   list(): Promise<TableSummary[]>;
   /** The present states. Names without a table are left out. */
@@ -48,7 +48,7 @@ export interface Catalogue {
   schemas: SchemaStore;
 }
 
-/** Each change of its own catalogue is committed at once. */
+/** Its methods of `Catalogue` commit each change at once. */
 export interface TableStore extends Catalogue {
   begin(isolation: IsolationLevel): Promise<Transaction>;
   /** Copies files from the local disk to those of a table. Nobody sees them before `create` or `publish`, which must come within hours. */

@@ -85,6 +85,7 @@ export class Transaction {
     faultPoint('odps.committed');
   }
 
+  /** Its changes reach Postgres only with the commit. */
   readonly catalogue: Catalogue = {
     list: async () => {
       const [tables, { files }] = [this.#tables(), this.#pending];
@@ -107,7 +108,10 @@ export class Transaction {
       this.addReads([table]);
       return readTableRowAt(this.#db, table, choice);
     },
-    states: async (id) => (await readStates(this.#db, id)).filter(({ version }) => version <= this.#table(id).version),
+    states: async (id) => {
+      const { version } = this.#table(id);
+      return (await readStates(this.#db, id)).filter((state) => state.version <= version);
+    },
     create: async ({ files, ...table }) => {
       this.#checkNewName(table.name);
       this.#define(table.id, { ...NEW_TABLE, ...table });

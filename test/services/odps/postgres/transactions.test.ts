@@ -191,6 +191,19 @@ describe('a transaction', () => {
   });
 });
 
+test('a statement outside of a transaction reads tables and those of its views at one point in time', async () => {
+  await a('create view v as from u');
+  const { read } = odps.store;
+  vi.spyOn(odps.store, 'read').mockImplementationOnce(async (names) => {
+    const found = await read(names);
+    await b('insert into u from t; delete from t');
+    return found;
+  });
+  // If the check before the run fails, the query is opened again and runs without another check.
+  vi.spyOn(odps.store, 'arePresent').mockResolvedValue(true);
+  expect(await a('select count(*)::int from (from t union all from v)')).toEqual([2]);
+});
+
 describe('of two transactions', () => {
   /** Both change something, and then commit one after the other. @returns how the second commit ends */
   async function race(first: string, second: string, level = 'repeatable read') {
@@ -264,6 +277,10 @@ test.each([
     await a('rollback');
   }
   expect(await a(T)).toEqual([1, 2]);
+});
+
+test('a client without transactions is told so before it changes anything', async () => {
+  await expect(odps.ask('begin')).rejects.toThrow('each statement is committed at once');
 });
 
 test('definitions, rows and savepoints in a seeded order end as in Postgres', async () => {
