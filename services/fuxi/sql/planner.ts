@@ -1,8 +1,8 @@
 /** A DuckDB that only makes plans. */
 import { type Database, openDatabase } from './database.ts';
 
-/** These make plans that DuckDB can't describe. They can only be off for a whole database. */
-export const OPTIMIZERS_OFF = 'column_lifetime,compressed_materialization,in_clause,late_materialization';
+/** These make plans that DuckDB can't describe, or that can't be written as SQL. They can only be off for a whole database. */
+export const OPTIMIZERS_OFF = 'column_lifetime,compressed_materialization,in_clause,late_materialization,top_n_window_elimination';
 const MEMORY_MIB = 64;
 
 export interface Planner extends Database {

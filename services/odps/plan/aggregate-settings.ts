@@ -4,7 +4,7 @@ import { constantSql } from './constant-sql.ts';
 import type { Called, Constant } from './plan-format.ts';
 
 /** They need no settings, and their result depends on nothing but the rows. */
-const AGGREGATES = new Set(
+const PLAIN = new Set(
   `any_value approx_count_distinct approx_top_k arbitrary arg_max arg_max_null arg_min arg_min_null argmax argmin array_agg avg bit_and bit_or bit_xor bool_and bool_or corr
   count count_if count_star countif covar_pop covar_samp entropy favg first fsum histogram kahan_sum kurtosis kurtosis_pop last list mad max max_by mean min min_by mode
   product regr_avgx regr_avgy regr_count regr_intercept regr_r2 regr_slope regr_sxx regr_sxy regr_syy sem skewness stddev stddev_pop stddev_samp sum sum_no_overflow
@@ -13,6 +13,9 @@ const AGGREGATES = new Set(
 const SETTINGS_FROM_TYPES = new Set(['median', 'sum', 'sum_no_overflow']);
 const TEXT_AGGREGATES = new Set(['group_concat', 'listagg', 'string_agg']);
 const QUANTILES = new Set(['quantile', 'quantile_cont', 'quantile_disc']);
+
+/** All that a stage may call. */
+export const AGGREGATES: ReadonlySet<string> = new Set([...PLAIN, ...SETTINGS_FROM_TYPES, ...TEXT_AGGREGATES, ...QUANTILES]);
 
 /** DuckDB uses `sum_no_overflow` where it knows that the numbers are small, but nobody else may call it. */
 export const aggregateName = ({ name }: Called): string => (name === 'sum_no_overflow' ? 'sum' : name);
@@ -24,7 +27,7 @@ export function constantArguments({
   function_data: data,
   original_arguments: written,
 }: Called): string[] {
-  if (!hasSettings && AGGREGATES.has(name)) return [];
+  if (!hasSettings && PLAIN.has(name)) return [];
   if (TEXT_AGGREGATES.has(name) && typeof data?.separator === 'string') return [quoted(data.separator)];
   if (SETTINGS_FROM_TYPES.has(name)) return [];
   if (QUANTILES.has(name) && data?.desc === false) {

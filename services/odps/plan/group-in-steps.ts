@@ -7,7 +7,7 @@
 import { aggregateSql } from './aggregate-sql.ts';
 import { columnsIn, expressionSql, typeOf } from './expression-sql.ts';
 import { type Fragment, madeOf, ONCE } from './fragment.ts';
-import { groupBySql, groupingColumns } from './operator-sql.ts';
+import { groupBySql, groupingColumns, groupingKeys } from './operator-sql.ts';
 import { isExact, type PartialAggregate, partialAggregate } from './partial-aggregates.ts';
 import type { Aggregate, Grouping } from './plan-format.ts';
 import { column, type Selected, selectFrom } from './rows.ts';
@@ -45,7 +45,8 @@ export function groupInSteps(operator: Grouping, input: Fragment, needed: Readon
     if (!needed.has(groups.length + i)) continue;
     const isOfDistinct = aggregate.aggregate_type === 'DISTINCT' && !SAME_IF_DISTINCT.has(aggregate.name);
     const step = isOfDistinct ? undefined : partialAggregate(aggregate);
-    if (!step && !isOfDistinct) return undefined;
+    // Distinct constants would add no key to the first step, which then has a row even if the input has none.
+    if (!step && (!isOfDistinct || columnsIn(aggregate).length === 0)) return undefined;
     used.push({ aggregate, place: groups.length + i, step });
   }
   const hasValues = used.some(({ step }) => !step);
@@ -62,10 +63,11 @@ function firstStep(
   used: readonly UsedAggregate[],
 ): Found {
   const values = [...new Set(columnsIn(used.filter(({ step }) => !step)))];
-  const keys = [
+  const written = [
     ...groups.map((group): Selected => ({ sql: expressionSql(group, column), type: typeOf(group) })),
     ...values.map((place): Selected => ({ sql: column(place), type: input.types.get(place)! })),
   ];
+  const { rows, keys } = groupingKeys(input, written, sets);
   const places = new Map(values.map((place, i) => [place, groups.length + i]));
   const isSets = sets.length > 1;
   const tellingApart = groupingColumns([...(isSets ? [[...groups.keys()]] : []), ...functions], keys, keys.length);
@@ -74,7 +76,7 @@ function firstStep(
   const groupBy = groupBySql(keys, isSets ? sets.map((set) => [...set, ...places.values()]) : sets);
   const size = groups.length > 0 ? grouped(input.size) : 1;
   return {
-    rows: madeOf([input], selectFrom(input, new Map(columns.entries()), groupBy), { kind: 'parts' }, size),
+    rows: madeOf([input], selectFrom(rows, new Map(columns.entries()), groupBy), { kind: 'parts' }, size),
     keys: [...groups.keys(), ...tellingApart.map(([place]) => place)],
     values: places,
     firstFound: keys.length + tellingApart.length,
@@ -82,7 +84,7 @@ function firstStep(
 }
 
 function lastStep(
-  { groups, expressions, grouping_sets: sets, grouping_functions: functions }: Grouping,
+  { groups, expressions, grouping_functions: functions }: Grouping,
   { rows, keys, values, firstFound }: Found,
   used: readonly UsedAggregate[],
   needed: ReadonlySet<number>,
@@ -98,6 +100,7 @@ function lastStep(
   for (const [i, each] of asked.entries()) results.set(groups.length + expressions.length + i, each);
   const last = selectFrom(rows, new Map([...results].filter(([place]) => needed.has(place))), groupBySql(grouping, []));
   if (rows.spread.kind === 'whole') return madeOf([rows], last, used.every(({ aggregate }) => isExact(aggregate)) ? rows.spread : ONCE);
+  // The rows are shared out by all keys, and the result has only the groups among them.
   const ownKeys = [...groups.keys()].map((place) => new Set([place]));
-  return madeOf([rows], last, sets.length > 1 ? { kind: 'parts' } : { kind: 'parts', keys: ownKeys });
+  return madeOf([rows], last, keys.length > groups.length ? { kind: 'parts' } : { kind: 'parts', keys: ownKeys });
 }

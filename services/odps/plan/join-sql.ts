@@ -1,3 +1,4 @@
+import { staysPredicate } from './asof-predicate.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { comparison, expressionSql } from './expression-sql.ts';
 import { widthOf } from './plan-columns.ts';
@@ -11,8 +12,7 @@ const ofRight = (place: number): string => `r.c${place}`;
 
 /** @param needed the columns of the result that are used */
 export function joinRows(join: Join, left: Rows, right: Rows, needed: ReadonlySet<number>): Rows {
-  const { type, join_type: kind = 'INNER', left_projection_map: leftMap, right_projection_map: rightMap } = join;
-  if (leftMap?.length || rightMap?.length) throw new CannotSplit('DuckDB planned it with the optimiser column_lifetime');
+  const { type, join_type: kind = 'INNER' } = join;
   const width = widthOf(join.children[0]!);
   const [l, r] = [`${left.sql} l`, `${right.sql} r`];
   const columns = columnsOf(left, 'l', new Set([...needed].filter((place) => place < width)));
@@ -20,14 +20,14 @@ export function joinRows(join: Join, left: Rows, right: Rows, needed: ReadonlySe
     return selectRows(new Map([...columns, ...columnsOf(right, 'r', needed, width)]), `from ${l} cross join ${r}`);
   if (kind === 'MARK') return selectRows(new Map([...columns, ...markColumn(join, r, needed, width)]), `from ${l}`);
   if (kind === 'SINGLE') return singleRows(join, left, right, needed, width);
+  if (join.predicate && !((kind === 'INNER' || kind === 'LEFT') && staysPredicate(join.predicate, width)))
+    throw new CannotSplit('it has an asof join with an unusual condition');
   const on = conditionSql(join, width);
+  // A row has a nearest match if it has any, so `asof` makes no difference here.
   if (kind === 'SEMI' || kind === 'ANTI') return selectRows(new Map(columns), `from ${l} ${kind.toLowerCase()} join ${r} on ${on}`);
   if (kind === 'RIGHT_SEMI' || kind === 'RIGHT_ANTI')
     return selectRows(new Map(columnsOf(right, 'r', needed)), `from ${r} ${kind.slice('RIGHT_'.length).toLowerCase()} join ${l} on ${on}`);
-  const word = JOINS[kind];
-  if (word === undefined || (type === 'LOGICAL_ASOF_JOIN' && !/^(INNER|LEFT)$/.test(kind)))
-    throw new CannotSplit(`it has the join ${kind}`);
-  const joined = `from ${l} ${type === 'LOGICAL_ASOF_JOIN' ? 'asof ' : ''}${word} ${r} on ${on}`;
+  const joined = `from ${l} ${type === 'LOGICAL_ASOF_JOIN' ? 'asof ' : ''}${JOINS[kind]} ${r} on ${on}`;
   return selectRows(new Map([...columns, ...columnsOf(right, 'r', needed, width)]), joined);
 }
 
@@ -43,8 +43,7 @@ const comparisonSql = ({ left, right, comparison: type }: JoinCondition): string
 /** Whether the left row is in the right side, for `in`, `any` and `exists` within expressions. It may be null. */
 function markColumn(join: Join, right: string, needed: ReadonlySet<number>, place: number): [number, Selected][] {
   if (!needed.has(place)) return [];
-  const { conditions = [], mark_types: correlated = [], condition, predicate } = join;
-  if (condition || predicate) throw new CannotSplit('it has a subquery with an unusual condition');
+  const { conditions = [], mark_types: correlated = [] } = join;
   const [own, others] = [conditions.slice(0, correlated.length), conditions.slice(correlated.length)];
   const where = own.length > 0 ? ` where ${own.map(comparisonSql).join(' and ')}` : '';
   const values = others.map(({ right: value }) => expressionSql(value, ofRight)).join(', ');

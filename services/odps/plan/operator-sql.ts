@@ -1,9 +1,9 @@
 import { aggregateSql } from './aggregate-sql.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { expressionSql, orderBySql, typeOf } from './expression-sql.ts';
-import { widthOf } from './plan-columns.ts';
+import { comparesWholeRows, widthOf } from './plan-columns.ts';
 import type { Expression, Grouping, LimitValue, Operator, SqlType, Unnest, Window } from './plan-format.ts';
-import { column, columnsOf, narrowed, type Rows, type Selected, selectFrom } from './rows.ts';
+import { column, columnsOf, narrowed, type Rows, type Selected, selectFrom, selectRows } from './rows.ts';
 import { typeSql } from './type-sql.ts';
 import { windowSql } from './window-sql.ts';
 
@@ -36,18 +36,16 @@ export function operatorRows(operator: UnaryOperator, input: Rows, needed: Reado
     case 'LOGICAL_PROJECTION':
       return select([...needed].map((i) => [i, selected(operator.expressions[i]!)]));
     case 'LOGICAL_FILTER':
-      refuseMap(operator.projection_map);
       return select(same, ` where ${operator.expressions.map(sqlOf).join(' and ') || 'true'}`);
     case 'LOGICAL_ORDER_BY':
-      refuseMap(operator.projections);
       return select(same, `${orderBySql(operator.orders, column)}`);
     case 'LOGICAL_TOP_N':
       return select(same, `${orderBySql(operator.orders, column)} limit ${operator.limit} offset ${operator.offset}`);
     case 'LOGICAL_LIMIT':
       return select(same, `${limitSql('limit', operator.limit_val)}${limitSql('offset', operator.offset_val)}`);
     case 'LOGICAL_DISTINCT': {
-      const { distinct_type: type, distinct_targets: targets, order_by: order } = operator;
-      if (type === 'DISTINCT') return narrowed(select(columnsOf(input, 'r'), '', 'distinct '), needed);
+      const { distinct_targets: targets, order_by: order } = operator;
+      if (comparesWholeRows(operator)) return narrowed(select(columnsOf(input, 'r'), '', 'distinct '), needed);
       const sorted = orderBySql(order?.orders ?? [], column);
       return select(same, `${sorted}`, `distinct on (${targets.map(sqlOf).join(', ')}) `);
     }
@@ -70,11 +68,6 @@ function withAdded(
   return new Map([...own, ...added.map((sql, i): [number, Selected] => [width + i, { sql, type: typeSql(expressions[i]!.return_type) }])]);
 }
 
-/** Only an optimiser that has to be off makes them. */
-function refuseMap(map: readonly number[] | undefined): void {
-  if (map?.length) throw new CannotSplit('DuckDB planned it with the optimiser column_lifetime');
-}
-
 function limitSql(word: 'limit' | 'offset', { type, constant_integer: rows, constant_percentage: share }: LimitValue): string {
   if (type === 'UNSET') return '';
   if (type === 'CONSTANT_VALUE') return ` ${word} ${rows}`;
@@ -90,13 +83,27 @@ function groupedRows(
   input: Rows,
   needed: ReadonlySet<number>,
 ): Rows {
-  const keys = groups.map(selected);
+  const { rows, keys } = groupingKeys(input, groups.map(selected), sets);
   const aggregates = expressions.map((each, i): [number, Selected] => [
     groups.length + i,
     { sql: aggregateSql(each, column), type: typeSql(each.return_type) },
   ]);
   const columns = [...keys.entries(), ...aggregates, ...groupingColumns(functions, keys, groups.length + expressions.length)];
-  return selectFrom(input, new Map(columns.filter(([place]) => needed.has(place))), groupBySql(keys, sets));
+  return selectFrom(rows, new Map(columns.filter(([place]) => needed.has(place))), groupBySql(keys, sets));
+}
+
+/**
+ * SQL takes two keys with the same text for one, but they may be in different grouping sets. DuckDB's plan has such keys where a join makes two columns equal. So each key
+ * of several sets gets a column of its own.
+ */
+export function groupingKeys(input: Rows, keys: readonly Selected[], sets: readonly number[][]): { rows: Rows; keys: readonly Selected[] } {
+  if (sets.length <= 1) return { rows: input, keys };
+  const first = Math.max(-1, ...input.types.keys()) + 1;
+  const added = keys.map((key, i): [number, Selected] => [first + i, key]);
+  return {
+    rows: selectRows(new Map([...columnsOf(input, 'r'), ...added]), `from ${input.sql} r`),
+    keys: added.map(([place, { type }]) => ({ sql: column(place), type })),
+  };
 }
 
 /** The function `grouping`, which tells the grouping sets apart. */

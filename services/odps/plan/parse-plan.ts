@@ -1,15 +1,18 @@
 import { nodesIn, parseExactly } from '../../fuxi/client.ts';
 import { CannotSplit } from './cannot-split.ts';
+import { assertKnownPlan } from './known-plan.ts';
 import type { Operator } from './plan-format.ts';
 
 /** Reads the answer of `json_serialize_plan`. @param functions of users. DuckDB describes them like its own */
 export function parsePlan(json: string, functions: readonly string[] = []): Operator {
-  const answer = parse(json) as { error: boolean; error_message?: string; plans?: Operator[] };
+  const answer = parse(json) as { error: boolean; error_message?: string; plans?: unknown[] };
   if (answer.error) throw new CannotSplit(`DuckDB can't describe its plan: ${answer.error_message}`);
   if (answer.plans?.length !== 1) throw new CannotSplit('it is not one query');
-  for (const node of functions.length > 0 ? nodesIn(answer.plans) : [])
+  const [plan] = answer.plans;
+  assertKnownPlan(plan);
+  for (const node of functions.length > 0 ? nodesIn(plan) : [])
     if (node.expression_class === 'BOUND_FUNCTION' && functions.includes(String(node.name))) Object.assign(node, { isOfUser: true });
-  return answer.plans[0]!;
+  return plan;
 }
 
 function parse(json: string): unknown {

@@ -12,9 +12,11 @@ export interface PartialAggregate {
 }
 
 /** The same function joins what it gave. */
-const SELF = new Set(['any_value', 'bit_and', 'bit_or', 'bit_xor', 'bool_and', 'bool_or', 'max', 'min', 'sum', 'sum_no_overflow']);
+const SELF = new Set(['any_value', 'bit_and', 'bit_or', 'bit_xor', 'bool_and', 'bool_or', 'max', 'min']);
 const FIRST = new Set(['arbitrary', 'first']);
-const COUNTS = new Set(['count', 'count_if', 'count_star', 'countif']);
+const COUNTS = new Set(['count', 'count_star']);
+/** Like `sum`, and unlike `count`, they are null if they got no value. */
+const SUMS = new Set(['count_if', 'countif', 'sum', 'sum_no_overflow']);
 const NUMBER = /^(DECIMAL|DOUBLE|FLOAT|U?(TINY|SMALL|BIG|HUGE)?INT(EGER)?$)/;
 
 /** @returns undefined for aggregates that need all rows of a group at once */
@@ -23,8 +25,8 @@ export function partialAggregate(aggregate: Aggregate): PartialAggregate | undef
   if (order?.orders.length || children.length > 1) return undefined;
   const type = typeSql(aggregate.return_type);
   const whole = { sql: aggregateSql(aggregate, column), type };
-  if (SELF.has(name))
-    return { first: [whole], last: ([found]) => `cast(${name === 'sum_no_overflow' ? 'sum' : name}(${found}) as ${type})` };
+  if (SELF.has(name) || SUMS.has(name))
+    return { first: [whole], last: ([found]) => `cast(${SUMS.has(name) ? 'sum' : name}(${found}) as ${type})` };
   if (FIRST.has(name)) {
     // An instance without rows has no first one, which is not the same as a first one that is null.
     const counted = {
@@ -47,6 +49,7 @@ function average({ children, filter }: Aggregate): PartialAggregate {
     { sql: `sum(${expressionSql(value!, column)})${filtered}`, type: sumType },
     { sql: `count(${expressionSql(value!, column)})${filtered}`, type: 'BIGINT' },
   ];
+  if (sumType === 'HUGEINT') return { first, last: ([sum, count]) => wholeQuotient(`sum(${sum})`, `sum(${count})`) };
   // DuckDB divides whole numbers also for decimals. Otherwise 0.30 / 3 would be 0.09999999999999999.
   const [, digits = 0] = /^DECIMAL\(\d+,(\d+)\)$/.exec(type) ?? [];
   const last = ([sum, count]: readonly string[]): string =>
@@ -55,6 +58,10 @@ function average({ children, filter }: Aggregate): PartialAggregate {
       : `round(sum(${sum})::DOUBLE * 1e${digits}) / (sum(${count}) * 1e${digits})`;
   return { first, last };
 }
+
+/** A DOUBLE holds whole numbers up to 2^53. A larger sum is divided before it is rounded, since DuckDB's own `avg` has more digits for it. */
+const wholeQuotient = (sum: string, count: string): string =>
+  `case when ${sum} between -${2 ** 53} and ${2 ** 53} then ${sum}::DOUBLE / ${count} else (${sum} // ${count})::DOUBLE + (${sum} % ${count})::DOUBLE / ${count} end`;
 
 const EXACT = new Set([
   'avg',

@@ -1,4 +1,3 @@
-import { CannotSplit } from './cannot-split.ts';
 import { columnsIn } from './expression-sql.ts';
 import type { Join, Operator } from './plan-format.ts';
 
@@ -40,12 +39,17 @@ export function widthOf(operator: Operator): number {
   }
 }
 
-function joinWidth({ type, join_type: kind = 'INNER', children }: Join): number {
-  if (!/_(JOIN|PRODUCT)$/.test(type)) throw new CannotSplit(`it has the operator ${type}`);
+function joinWidth({ join_type: kind = 'INNER', children }: Join): number {
   const [left, right] = children.map(widthOf) as [number, number];
   if (kind === 'MARK') return left + 1;
   if (kind === 'SEMI' || kind === 'ANTI') return left;
   return kind.startsWith('RIGHT_') ? right : left + right;
+}
+
+/** False for `distinct on`, and for `select distinct a … order by b`, whose rows have `b` without being distinct by it. */
+export function comparesWholeRows(operator: Extract<Operator, { type: 'LOGICAL_DISTINCT' }>): boolean {
+  const compared = operator.distinct_targets.flatMap((target) => (target.expression_class === 'BOUND_REF' ? [target.index] : []));
+  return new Set(compared).size === widthOf(operator);
 }
 
 export type NeededColumns = ReadonlyMap<Operator, ReadonlySet<number>>;
@@ -101,7 +105,7 @@ function neededBelow(operator: Operator, own: ReadonlySet<number>): Iterable<num
       return [own];
     case 'LOGICAL_DISTINCT':
       return [
-        operator.distinct_type === 'DISTINCT'
+        comparesWholeRows(operator)
           ? columnsUpTo(widthOf(operator))
           : [...own, ...columnsIn([operator.distinct_targets, operator.order_by])],
       ];

@@ -1,6 +1,5 @@
 /**
- * DuckDB's optimised plan, as `json_serialize_plan` of version 1.5 writes it: only the parts that are read here. What DuckDB adds or renames in a later version has
- * another `type`, `expression_class` or `filter_type`, and is refused by those who read it.
+ * DuckDB's optimised plan, as `json_serialize_plan` of version 1.5 writes it: only the parts that are read here. `known-plan.ts` refuses a plan that has anything else.
  */
 export interface SqlType {
   id: string;
@@ -104,7 +103,7 @@ export interface Window extends Called {
 /** A condition that a scan checks itself. */
 export type ScanFilter =
   | { filter_type: 'CONSTANT_COMPARISON'; comparison_type: string; constant: Constant }
-  | { filter_type: 'IS_NULL' | 'IS_NOT_NULL' | 'OPTIONAL_FILTER' | 'DYNAMIC_FILTER' | 'BLOOM_FILTER' }
+  | { filter_type: 'IS_NULL' | 'IS_NOT_NULL' | 'OPTIONAL_FILTER' | 'DYNAMIC_FILTER' }
   | { filter_type: 'CONJUNCTION_AND' | 'CONJUNCTION_OR'; child_filters: ScanFilter[] }
   | { filter_type: 'IN_FILTER'; values: Constant[] }
   | { filter_type: 'STRUCT_EXTRACT'; child_name: string; child_filter: ScanFilter }
@@ -120,11 +119,10 @@ export interface Scan {
   /** Places in `column_indexes`. Empty: all of them. */
   projection_ids: number[];
   /** Text: no column of the table, but what DuckDB adds, such as the number of a row. */
-  column_indexes: { index: number | string; index_type: string }[];
+  column_indexes: { index: number | string }[];
   table_filters: { filters: { key: number; value: ScanFilter }[] };
   function_data?: { files?: string[]; table?: string };
   parameters?: Constant[];
-  extra_info: { sample_options: unknown };
 }
 
 export interface JoinCondition {
@@ -139,17 +137,15 @@ export interface Join {
   /** All but the cross product have it. */
   join_type?: string;
   conditions?: JoinCondition[];
-  /** Another condition, over the columns of the left side and then those of the right one. */
-  predicate?: Expression | null;
-  /** The only condition of an `ANY_JOIN`. */
+  /** The only condition of an `ANY_JOIN`, over the columns of the left side and then those of the right one. */
   condition?: Expression;
+  /** What the match of an `ASOF_JOIN` must also fulfil, over the same columns. */
+  predicate?: Expression | null;
   /** Of a `MARK` join: the first conditions belong to a correlated subquery, one for each type. */
   mark_types?: SqlType[];
   /** Of a `DELIM_JOIN`: the side with the `DELIM_GET` reads their distinct values. */
-  duplicate_eliminated_columns?: Expression[];
+  duplicate_eliminated_columns?: Extract<Expression, { expression_class: 'BOUND_REF' }>[];
   delim_flipped?: boolean;
-  left_projection_map?: number[];
-  right_projection_map?: number[];
 }
 
 export interface Grouping {
@@ -172,10 +168,10 @@ export type Operator =
   | Join
   | Grouping
   | { type: 'LOGICAL_PROJECTION'; children: Operator[]; expressions: Expression[] }
-  | { type: 'LOGICAL_FILTER'; children: Operator[]; expressions: Expression[]; projection_map: number[] }
+  | { type: 'LOGICAL_FILTER'; children: Operator[]; expressions: Expression[] }
   | { type: 'LOGICAL_UNNEST'; children: Operator[]; expressions: Unnest[] }
   | { type: 'LOGICAL_WINDOW'; children: Operator[]; expressions: Window[] }
-  | { type: 'LOGICAL_ORDER_BY'; children: Operator[]; orders: Order[]; projections: number[] }
+  | { type: 'LOGICAL_ORDER_BY'; children: Operator[]; orders: Order[] }
   | { type: 'LOGICAL_TOP_N'; children: Operator[]; orders: Order[]; limit: number | string; offset: number | string }
   | { type: 'LOGICAL_LIMIT'; children: Operator[]; limit_val: LimitValue; offset_val: LimitValue }
   | {

@@ -1,5 +1,4 @@
 import { quoted, quotedName } from '../../fuxi/client.ts';
-import { CannotSplit } from './cannot-split.ts';
 import { constantSql } from './constant-sql.ts';
 import { comparison, expressionSql } from './expression-sql.ts';
 import type { Scan, ScanFilter } from './plan-format.ts';
@@ -30,9 +29,6 @@ function filterSql(filter: ScanFilter, value: string): string {
     // They only save work: another operator checks the same.
     case 'OPTIONAL_FILTER':
     case 'DYNAMIC_FILTER':
-    case 'BLOOM_FILTER':
       return 'true';
-    default:
-      throw new CannotSplit(`it has the filter ${(filter as ScanFilter).filter_type}`);
   }
 }

@@ -3,7 +3,7 @@
  * read twice. They are shared out by those values, and then all of it can often happen in the same instance.
  */
 import { type Fragment, madeOf } from './fragment.ts';
-import type { Expression, Join, Operator } from './plan-format.ts';
+import type { Join, Operator } from './plan-format.ts';
 import { named, readAgain } from './read-again.ts';
 import { column, type Selected, selectFrom } from './rows.ts';
 import { splitJoin } from './split-join.ts';
@@ -19,7 +19,7 @@ export function splitCorrelated(
   withValues: (side: number, values: () => Fragment) => Fragment,
 ): Fragment {
   const [outerSide, subquerySide] = join.delim_flipped ? [1, 0] : [0, 1];
-  const columns = (join.duplicate_eliminated_columns ?? []) as Extract<Expression, { expression_class: 'BOUND_REF' }>[];
+  const columns = join.duplicate_eliminated_columns ?? [];
   const places = columns.map(({ index }) => index);
   const compared = comparedValues(join.children[subquerySide]!).map((i) => places[i]!);
   const rows = placed(below(outerSide), places, compared.length > 0 ? compared : places, splitting);

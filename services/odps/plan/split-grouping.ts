@@ -1,3 +1,4 @@
+import { CannotSplit } from './cannot-split.ts';
 import { withColumns } from './computed-columns.ts';
 import { type Fragment, madeOf, ONCE, type Spread } from './fragment.ts';
 import { groupInSteps } from './group-in-steps.ts';
@@ -11,6 +12,7 @@ import { type Keys, keysOf } from './spread-keys.ts';
 /** Groups rows, with as little as possible sent between instances. @param needed the columns of the result that are used */
 export function splitGrouping(operator: Grouping, input: Fragment, needed: ReadonlySet<number>, { stages, notes }: Splitting): Fragment {
   const { groups, grouping_sets: sets } = operator;
+  if (sets.length === 1 && sets[0]!.length < groups.length) throw new CannotSplit('it has a key outside of its grouping set');
   const used = operator.expressions.filter((_, i) => needed.has(groups.length + i));
   const here = (rows: Fragment, spread: Spread): Fragment =>
     madeOf([rows], operatorRows(operator, rows, needed), spread, groups.length > 0 ? grouped(rows.size) : 1);

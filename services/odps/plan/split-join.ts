@@ -11,6 +11,10 @@ import { keepingOnly, keysOf, moved } from './spread-keys.ts';
 const ONLY_MATCHES_OF_RIGHT = new Set(['INNER', 'LEFT', 'SEMI', 'ANTI', 'MARK', 'SINGLE']);
 const ONLY_MATCHES_OF_LEFT = new Set(['INNER', 'RIGHT', 'RIGHT_SEMI', 'RIGHT_ANTI']);
 
+/** A left row of an `asof` join has one match among all right rows. An instance with only some of them would find another one. */
+const mayRepeatLeft = ({ type, join_type: kind = 'INNER' }: Join): boolean =>
+  type !== 'LOGICAL_ASOF_JOIN' && ONLY_MATCHES_OF_LEFT.has(kind);
+
 /** @param needed the columns of the result that are used */
 export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: ReadonlySet<number>, splitting: Splitting): Fragment {
   const [l, r] = placed(join, left, right, splitting);
@@ -26,7 +30,7 @@ export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: R
 function placed(join: Join, left: Fragment, right: Fragment, splitting: Splitting): [Fragment, Fragment] {
   const { stages, notes, partitions } = splitting;
   const kind = join.join_type ?? 'INNER';
-  const [mayGatherLeft, mayGatherRight] = [ONLY_MATCHES_OF_LEFT.has(kind), ONLY_MATCHES_OF_RIGHT.has(kind)];
+  const [mayGatherLeft, mayGatherRight] = [mayRepeatLeft(join), ONLY_MATCHES_OF_RIGHT.has(kind)];
   const [isLeftWhole, isRightWhole] = [left, right].map(({ spread }) => spread.kind === 'whole');
   if (isLeftWhole && isRightWhole) return [left, right];
   if ((isRightWhole && mayGatherRight) || (isLeftWhole && mayGatherLeft)) return [left, right];
@@ -46,8 +50,8 @@ function placed(join: Join, left: Fragment, right: Fragment, splitting: Splittin
   return [stages.gather(left), stages.gather(right)];
 }
 
-function sizeOf({ join_type: kind = 'INNER', conditions = [] }: Join, left: Fragment, right: Fragment): number {
-  if (/^(SEMI|ANTI|MARK|SINGLE)$/.test(kind)) return left.size;
+function sizeOf({ type, join_type: kind = 'INNER', conditions = [] }: Join, left: Fragment, right: Fragment): number {
+  if (type === 'LOGICAL_ASOF_JOIN' || /^(SEMI|ANTI|MARK|SINGLE)$/.test(kind)) return left.size;
   if (kind.startsWith('RIGHT_')) return right.size;
   return conditions.some(isEquality) ? Math.max(left.size, right.size) : left.size * right.size;
 }
@@ -55,7 +59,8 @@ function sizeOf({ join_type: kind = 'INNER', conditions = [] }: Join, left: Frag
 /** How the result is spread, with all columns of both sides. */
 function spreadOf(join: Join, left: Spread, right: Spread): Spread {
   const kind = join.join_type ?? 'INNER';
-  if (left.kind === 'whole' && right.kind === 'whole') return left.once || right.once ? ONCE : left;
+  // Of right rows that are equally near, an `asof` join takes any.
+  if (left.kind === 'whole' && right.kind === 'whole') return left.once || right.once || join.type === 'LOGICAL_ASOF_JOIN' ? ONCE : left;
   const shift = kind.startsWith('RIGHT_') ? 0 : widthOf(join.children[0]!);
   const ofLeft = ONLY_MATCHES_OF_RIGHT.has(kind) ? keysOf(left) : undefined;
   const ofRight = ONLY_MATCHES_OF_LEFT.has(kind) ? keysOf(moved(right, (place) => [place + shift])) : undefined;

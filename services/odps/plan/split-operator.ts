@@ -13,7 +13,6 @@ import type { Splitting } from './splitting.ts';
 /** @param outer the distinct values of the outer query, for a correlated subquery */
 export function splitOperator(operator: Operator, splitting: Splitting, outer?: () => Fragment): Fragment {
   const needed = splitting.needed.get(operator)!;
-  if (operator.children.length > 2 && !('setop_all' in operator)) throw new CannotSplit(`it has an unusual ${operator.type}`);
   const below = (i: number): Fragment => splitOperator(operator.children[i]!, splitting, outer);
   switch (operator.type) {
     case 'LOGICAL_GET':
@@ -22,8 +21,13 @@ export function splitOperator(operator: Operator, splitting: Splitting, outer?: 
     case 'LOGICAL_EMPTY_RESULT':
     case 'LOGICAL_EXPRESSION_GET':
       return splitValues(operator, needed);
+    case 'LOGICAL_FILTER': {
+      const input = operator.children[0]!;
+      if (input.type !== 'LOGICAL_WINDOW') return splitRowByRow(operator, below(0), needed);
+      const rows = splitOperator(input.children[0]!, splitting, outer);
+      return splitRowByRow(operator, splitWindow(input, rows, splitting.needed.get(input)!, splitting, operator.expressions), needed);
+    }
     case 'LOGICAL_PROJECTION':
-    case 'LOGICAL_FILTER':
     case 'LOGICAL_UNNEST':
       return splitRowByRow(operator, below(0), needed);
     case 'LOGICAL_ORDER_BY':
@@ -64,7 +68,5 @@ export function splitOperator(operator: Operator, splitting: Splitting, outer?: 
       if (!named) throw new CannotSplit('it has a recursive query');
       return named;
     }
-    default:
-      throw new CannotSplit(`it has the operator ${(operator as Operator).type}`);
   }
 }

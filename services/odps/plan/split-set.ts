@@ -1,4 +1,3 @@
-import { CannotSplit } from './cannot-split.ts';
 import { type Fragment, madeOf, ONCE, type Spread } from './fragment.ts';
 import type { Operator } from './plan-format.ts';
 import { column, narrowed, type Rows } from './rows.ts';
@@ -32,8 +31,6 @@ function sizeOf({ type }: SetOperator, inputs: readonly Fragment[]): number {
 }
 
 function setRows({ type, setop_all: isAll }: SetOperator, inputs: readonly Rows[]): Rows {
-  // DuckDB plans it as `union all` whose rows are made distinct.
-  if (type === 'LOGICAL_UNION' && !isAll) throw new CannotSplit('it has an unusual union');
   const word = `${type.slice('LOGICAL_'.length).toLowerCase()}${isAll ? ' all' : ''}`;
   const { types } = inputs[0]!;
   const columns = [...types.keys()].map(column).join(', ') || 'true as nothing';

@@ -14,11 +14,10 @@ import { typeSql } from './type-sql.ts';
 const SERIES = new Set(['generate_series', 'range']);
 
 export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: Splitting): Fragment {
-  if (scan.extra_info?.sample_options) throw new CannotSplit('it takes a sample');
   const ids = scan.projection_ids.length > 0 ? scan.projection_ids : [...scan.column_indexes.keys()];
   const columnOf = (place: number): number => {
-    const { index, index_type: type } = scan.column_indexes[ids[place]!]!;
-    if (typeof index === 'string' || type !== 'FULL_READ') throw new CannotSplit('it reads a column that the table does not have');
+    const { index } = scan.column_indexes[ids[place]!]!;
+    if (typeof index === 'string') throw new CannotSplit('it reads a column that the table does not have');
     return index;
   };
   if (SERIES.has(scan.name)) return series(scan, needed);

@@ -1,10 +1,13 @@
 import { withColumns } from './computed-columns.ts';
 import { type Fragment, madeOf, ONCE } from './fragment.ts';
 import { operatorRows, type UnaryOperator } from './operator-sql.ts';
+import { comparesWholeRows } from './plan-columns.ts';
 import type { Expression } from './plan-format.ts';
+import { isSameExpression } from './same-expression.ts';
 import { FEW_ROWS, filtered, grouped } from './sizes.ts';
 import type { Splitting } from './splitting.ts';
 import { isSharedOutBy, keepingOnly, moved } from './spread-keys.ts';
+import { rankLimit, topRanks } from './top-ranks.ts';
 
 type Of<Type> = Extract<UnaryOperator, { type: Type }>;
 
@@ -83,7 +86,7 @@ export function splitDistinct(
   needed: ReadonlySet<number>,
   { stages }: Splitting,
 ): Fragment {
-  const isExact = operator.distinct_type === 'DISTINCT';
+  const isExact = comparesWholeRows(operator);
   const here = (rows: Fragment, columns = needed): Fragment => {
     const spread = rows.spread.kind === 'whole' && !isExact ? ONCE : keepingOnly(rows.spread, columns);
     return madeOf([rows], operatorRows(operator, rows, columns), spread, grouped(rows.size));
@@ -93,27 +96,24 @@ export function splitDistinct(
   return here(isSharedOutBy(input.spread, places) ? fragment : stages.bringTogether(fragment, places));
 }
 
-/** Each window needs all rows with the same values in the columns behind `partition by`. */
+/** Each window needs all rows with the same values in the columns behind `partition by`. @param conditions of a filter directly above it */
 export function splitWindow(
   operator: Of<'LOGICAL_WINDOW'>,
   input: Fragment,
   needed: ReadonlySet<number>,
   { stages, notes }: Splitting,
+  conditions: readonly Expression[] = [],
 ): Fragment {
   const here = (rows: Fragment): Fragment =>
     madeOf([rows], operatorRows(operator, rows, needed), rows.spread.kind === 'whole' ? ONCE : keepingOnly(rows.spread, needed));
   if (input.spread.kind === 'whole') return here(input);
   const [first = [], ...others] = operator.expressions.map(({ partitions }) => partitions);
-  const common = first.filter((key) => others.every((keys) => keys.some((other) => isSame(key, other))));
-  const { fragment, places } = withColumns(input, common);
+  const common = first.filter((key) => others.every((keys) => keys.some((other) => isSameExpression(key, other))));
+  const limit = rankLimit(operator, conditions);
+  const sent = limit === undefined ? input : topRanks(input, operator.expressions[0]!, limit);
+  const { fragment, places } = withColumns(sent, common);
   if (isSharedOutBy(input.spread, places)) return here(input);
   const together = stages.bringTogether(fragment, places);
-  if (together.spread.kind === 'whole' && input.size > FEW_ROWS) notes.add('a window function over all rows: one instance calculates it');
+  if (together.spread.kind === 'whole' && sent.size > FEW_ROWS) notes.add('a window function over all rows: one instance calculates it');
   return here(together);
-}
-
-function isSame(one: Expression, other: Expression): boolean {
-  const text = (expression: Expression): string =>
-    JSON.stringify(expression, (key, value) => (key === 'query_location' || key === 'alias' ? undefined : value));
-  return text(one) === text(other);
 }

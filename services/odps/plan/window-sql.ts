@@ -1,7 +1,8 @@
 import { aggregateCallSql } from './aggregate-sql.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { type ColumnSql, expressionSql, orderBySql } from './expression-sql.ts';
-import type { Expression, Window } from './plan-format.ts';
+import type { Expression, Order, Window } from './plan-format.ts';
+import { rangeOffset } from './range-offset.ts';
 
 const FUNCTIONS: Readonly<Record<string, string>> = {
   WINDOW_RANK: 'rank',
@@ -53,19 +54,20 @@ function callSql(window: Window, column: ColumnSql): string {
   return `${name}(${values.join(', ')}${sorted}${ignoresNulls ? ' ignore nulls' : ''})`;
 }
 
-function frameSql({ start, end, start_expr: from, end_expr: to, exclude_clause: excluded }: Window, column: ColumnSql): string {
+function frameSql({ start, end, start_expr: from, end_expr: to, exclude_clause: excluded, orders }: Window, column: ColumnSql): string {
   const exclusion = EXCLUSIONS[excluded];
   if (exclusion === undefined) throw new CannotSplit(`it has a window that excludes ${excluded}`);
   // What DuckDB takes if nothing was written. Some functions allow nothing else.
   if (start === 'UNBOUNDED_PRECEDING' && end === 'CURRENT_ROW_RANGE' && exclusion === '') return '';
   const [unit = 'rows'] = [start, end].flatMap((bound) => /(ROWS|RANGE|GROUPS)$/.exec(bound)?.[0].toLowerCase() ?? []);
-  return `${unit} between ${boundSql(start, from, column)} and ${boundSql(end, to, column)}${exclusion}`;
+  return `${unit} between ${boundSql(start, from, orders, column)} and ${boundSql(end, to, orders, column)}${exclusion}`;
 }
 
-function boundSql(bound: string, distance: Expression | null, column: ColumnSql): string {
-  if (/^UNBOUNDED_(PRECEDING|FOLLOWING)$/.test(bound)) return bound.replace('_', ' ').toLowerCase();
+function boundSql(bound: string, value: Expression | null, orders: readonly Order[], column: ColumnSql): string {
+  if (bound.startsWith('UNBOUNDED_')) return bound.replace('_', ' ').toLowerCase();
   if (bound.startsWith('CURRENT_ROW_')) return 'current row';
-  const [, direction] = /^EXPR_(PRECEDING|FOLLOWING)_/.exec(bound) ?? [];
-  if (direction === undefined || !distance) throw new CannotSplit(`it has a window with the bound ${bound}`);
-  return `${expressionSql(distance, column)} ${direction.toLowerCase()}`;
+  if (!value) throw new CannotSplit(`it has a window with the bound ${bound}`);
+  const direction = bound.startsWith('EXPR_PRECEDING_') ? 'preceding' : 'following';
+  const offset = bound.endsWith('_RANGE') ? rangeOffset(value, direction, orders) : value;
+  return offset ? `${expressionSql(offset, column)} ${direction}` : 'current row';
 }

@@ -5,10 +5,11 @@ import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { quoted } from '../../../../services/fuxi/client.ts';
 import { OPTIMIZERS_OFF } from '../../../../services/fuxi/sql/planner.ts';
+import { assertKnownPlan } from '../../../../services/odps/plan/known-plan.ts';
 import { parsePlan } from '../../../../services/odps/plan/parse-plan.ts';
 import type { Operator } from '../../../../services/odps/plan/plan-format.ts';
 
-/** If one of these fails after an update of DuckDB, `plan-format.ts` and its readers have to change. */
+/** If one of these fails after an update of DuckDB, `plan-format.ts`, `known-plan.ts` and their readers have to change. */
 let directory: string;
 let instance: DuckDBInstance;
 let connection: DuckDBConnection;
@@ -131,6 +132,51 @@ describe("DuckDB's plan has", () => {
     const found = await operators('with x as (select name, sum(id) as n from a group by name) select * from x join x as y using (n)');
     expect(found.find(({ type }) => type === 'LOGICAL_MATERIALIZED_CTE')).toMatchObject({ table_index: 0 });
     expect(found.filter(({ type }) => type === 'LOGICAL_CTE_REF')).toMatchObject([{ cte_index: 0 }, { cte_index: 0 }]);
+  });
+});
+
+describe('a plan is refused', () => {
+  const SQL = `with x as materialized (select name, quantile_cont(id, 0.5 order by price) as n, grouping(name) from a where id > 1 group by rollup (name))
+    (select distinct on (n) case when n between 1 and 2 then rank() over (order by n) end, list_transform([n], lambda e: e + 1)
+      from x join (values ('a'), ('b')) v(name) using (name) where n > (select max(id) from b where b.name < x.name) order by n limit 3)
+    except select unnest(list), [1.0] from b`;
+  /** Nothing within them is read. */
+  const IGNORED = /^(arguments|original_arguments|returned_types|chunk_types|bindings|value)$/;
+
+  /** All objects of a plan, but for those within fields that have no effect. */
+  function objectsIn(part: unknown): Record<string, unknown>[] {
+    if (typeof part !== 'object' || part === null) return [];
+    if (Array.isArray(part)) return part.flatMap(objectsIn);
+    const node = part as Record<string, unknown>;
+    const isIgnored = (field: string): boolean =>
+      IGNORED.test(field) ||
+      (field === 'function_data' && node.type === 'LOGICAL_GET') ||
+      (field === 'type' && 'index_type' in node) ||
+      (field === 'return_type' && 'lambda_expr' in node);
+    return [node, ...Object.entries(node).flatMap(([field, value]) => (isIgnored(field) ? [] : objectsIn(value)))];
+  }
+
+  test('if any of its objects has one more field', async () => {
+    const [root] = await operators(SQL);
+    const objects = objectsIn(root);
+    expect(objects.length).toBeGreaterThan(100);
+    for (const object of objects) {
+      object.added = true;
+      expect(() => assertKnownPlan(root), JSON.stringify(object)).toThrow(/unknown field .*\.added$/);
+      delete object.added;
+    }
+  });
+
+  test.each([
+    ['LOGICAL_DISTINCT', { type: 'LOGICAL_NEW' }, 'it has the operator LOGICAL_NEW'],
+    ['LOGICAL_COMPARISON_JOIN', { join_type: 'NEAREST' }, 'it has the join NEAREST'],
+    ['LOGICAL_COMPARISON_JOIN', { left_projection_map: [0] }, 'unknown value in LOGICAL_COMPARISON_JOIN.left_projection_map'],
+    ['LOGICAL_TOP_N', { offset: undefined }, 'unknown value in LOGICAL_TOP_N.offset'],
+    ['LOGICAL_PROJECTION', { expressions: [{ expression_class: 'BOUND_NEW' }] }, 'it has the expression BOUND_NEW'],
+  ])('if a %s has %o', async (type, change, message) => {
+    const all = await operators(SQL);
+    Object.assign(all.find((operator) => operator.type === type)!, change);
+    expect(() => assertKnownPlan(all[0])).toThrow(message);
   });
 });
 

@@ -1,10 +1,10 @@
 /** Runs queries in stages over small tables, and compares the answers with DuckDB's own. */
+import { deepStrictEqual } from 'node:assert';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { DuckDBInstance } from '@duckdb/node-api';
-import { expect } from 'vitest';
 import { declareFunctions, openPlanner, quoted, quotedName } from '../../../../services/fuxi/client.ts';
 import type { AnswerRows } from '../../../../services/fuxi/functions/declare-functions.ts';
 import type { SqlFunction } from '../../../../services/fuxi/query-contract.ts';
@@ -75,10 +75,10 @@ export async function openQueriesUnderTest(
       const asText = (answer: Result) => ({ names: answer.names, types: answer.types, rows: comparable(answer) });
       const split = await plan(sql, partitions);
       const result = await run(split, partitions);
-      expect(asText(result), sql).toEqual(asText(expected));
+      deepStrictEqual({ sql, ...asText(result) }, { sql, ...asText(expected) });
       const ofFew = await plan(sql, partitions, FEW_ROWS);
       if (!isDeepStrictEqual(ofFew, split))
-        expect(asText(await run(ofFew, partitions)), `${sql}, planned for few rows`).toEqual(asText(expected));
+        deepStrictEqual({ sql, ofFewRows: asText(await run(ofFew, partitions)) }, { sql, ofFewRows: asText(expected) });
       return { ...split, result };
     },
     async close() {

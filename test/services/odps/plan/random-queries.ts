@@ -1,14 +1,17 @@
 import type { Random } from '../../../../services/base/random.ts';
+import { randomAggregate } from './random-aggregates.ts';
+import { type Column, exact, namesOf, pickWith, randomOrder, type Type } from './random-columns.ts';
+import { randomPartition, randomWindow } from './random-windows.ts';
 
-type Type = 'number' | 'text' | 'double' | 'date' | 'inexact';
-interface Column {
-  name: string;
-  type: Type;
-}
+export const OPERATORS = ['join', 'asof', 'group', 'window', 'qualify', 'subquery', 'set', 'distinct', 'named'] as const;
+export type OperatorName = (typeof OPERATORS)[number];
+
 /** A query, with different names for all of its columns. */
 interface Source {
   sql: string;
   columns: Column[];
+  /** The columns that its join compares. */
+  joined?: Column[];
 }
 
 const TABLE: readonly [string, Type][] = [
@@ -32,16 +35,15 @@ export function randomFiles(random: Random, files: number): string[] {
   });
 }
 
-/** Each query has one right answer: rows are only left out in an order that has no ties. */
-export function randomQuery(random: Random, tables: readonly string[]): string {
+/** Each query has one right answer: rows are only left out in an order that has no ties. @param top its outermost operator @param depth how many are nested */
+export function randomQuery(random: Random, tables: readonly string[], top: OperatorName, depth: number): string {
   let names = 0;
   const newName = (): string => `x${++names}`;
-  const pick = <T>(values: readonly T[]): T => values[random.int(values.length)]!;
+  const pick = pickWith(random);
   const some = <T>(values: readonly T[]): T[] => {
     const chosen = values.filter(() => random.int(2) === 0);
     return chosen.length > 0 ? chosen : [pick(values)];
   };
-  const exact = (columns: readonly Column[]): Column[] => columns.filter(({ type }) => type !== 'inexact');
 
   const table = (): Source => {
     const columns = TABLE.map(([column, type]) => ({ column, name: newName(), type }));
@@ -49,103 +51,124 @@ export function randomQuery(random: Random, tables: readonly string[]): string {
   };
 
   /** Two columns of the same type, one of each side. */
-  const pair = (left: readonly Column[], right: readonly Column[]): [string, string] | undefined => {
-    const pairs = exact(left).flatMap((l) => right.filter(({ type }) => type === l.type).map((r): [string, string] => [l.name, r.name]));
+  const pair = (left: readonly Column[], right: readonly Column[]): [Column, Column] | undefined => {
+    const pairs = exact(left).flatMap((l) => right.filter(({ type }) => type === l.type).map((r): [Column, Column] => [l, r]));
     return pairs.length > 0 ? pick(pairs) : undefined;
   };
+  const compare = ([left, right]: [Column, Column], ...operators: string[]): string => `${left.name} ${pick(operators)} ${right.name}`;
 
   const join = (depth: number): Source => {
-    const [left, right] = [source(depth - 1), source(depth - 1)];
-    const equal = pair(left.columns, right.columns);
-    if (!equal) return left;
-    const other = random.int(3) === 0 ? pair(left.columns, right.columns) : undefined;
+    // Without an equality there are many matches, so one side stays small.
+    const isEquiJoin = random.int(4) > 0;
+    const [left, right] = [source(depth - 1), isEquiJoin ? source(depth - 1) : table()];
+    const [one, other] = [pair(left.columns, right.columns), pair(left.columns, right.columns)];
+    if (!one || !other) return left;
     const kind = pick(['join', 'join', 'left join', 'right join', 'full join', 'semi join', 'anti join']);
-    const on = `${equal[0]} ${pick(['=', '=', 'is not distinct from'])} ${equal[1]}${other ? ` and ${other[0]} ${pick(['<', '<>', '='])} ${other[1]}` : ''}`;
-    const columns = /^(semi|anti)/.test(kind) ? left.columns : [...left.columns, ...right.columns];
-    return { sql: `select ${columns.map(({ name }) => name).join(', ')} from (${left.sql}) ${kind} (${right.sql}) on ${on}`, columns };
+    const on = isEquiJoin
+      ? `${compare(one, '=', '=', 'is not distinct from')}${pick(['', '', ` and ${compare(other, '<', '<>', '=')}`])}`
+      : pick([compare(one, '<', '>='), `${compare(one, '=')} or ${compare(other, '=')}`, 'true']);
+    const isFilter = /^(semi|anti)/.test(kind);
+    const columns = isFilter ? left.columns : [...left.columns, ...right.columns];
+    const sql = `select ${namesOf(columns)} from (${left.sql}) ${kind} (${right.sql}) on ${on}`;
+    return { sql, columns, ...(isFilter ? {} : { joined: one }) };
   };
 
-  const aggregate = (columns: readonly Column[]): { sql: string; type: Type } => {
-    const { name, type } = pick(exact(columns));
-    const filter = random.int(4) === 0 ? ` filter (where ${pick(columns).name} is not null)` : '';
-    const [called, result] = pick<[string, Type]>([
-      ['count(*)', 'number'],
-      [`count(distinct ${name})`, 'number'],
-      [`min(${name})`, type],
-      [`max(${name})`, type],
-      ...(type === 'number'
-        ? ([
-            [`sum(${name})`, 'number'],
-            [`avg(${name})`, 'inexact'],
-            [`median(${name})`, 'inexact'],
-          ] as [string, Type][])
-        : []),
-    ]);
-    return { sql: `${called}${filter}`, type: result };
+  const asof = (depth: number): Source => {
+    const [left, right] = [source(depth - 1), source(depth - 1)];
+    const [near, equal] = [pair(left.columns, right.columns), pair(left.columns, right.columns)];
+    if (!near || !equal) return left;
+    // `asof right` and `asof full` are not split. DuckDB 1.5.6 never ends them if it has one thread and no left rows.
+    const kind = pick(['join', 'join', 'join', 'left join', 'left join', 'semi join', 'anti join']);
+    const tolerance = near[0].type === 'number' ? ` and abs(${compare(near, '-')}) < 3` : '';
+    const on = `${pick(['', `${compare(equal, '=')} and `])}${compare(near, '>=', '>', '<=', '<')}${pick(['', '', '', tolerance])}`;
+    // Right rows that are equally near differ in their other columns.
+    const columns = /^(semi|anti)/.test(kind) ? left.columns : [...left.columns, near[1]];
+    return { sql: `select ${namesOf(columns)} from (${left.sql}) asof ${kind} (${right.sql}) on ${on}`, columns };
   };
 
   const group = (depth: number): Source => {
-    const { sql, columns } = source(depth - 1);
-    const keys = random.int(4) === 0 ? [] : some(exact(columns)).slice(0, 2);
-    const values = Array.from({ length: 1 + random.int(2) }, () => ({ ...aggregate(columns), name: newName() }));
+    const { sql, columns, joined } = pick([source, source, join])(depth - 1);
+    const keys = random.int(4) === 0 ? [] : (joined ?? some(exact(columns)).slice(0, 2));
+    const values = Array.from({ length: 1 + random.int(2) }, () => randomAggregate(random, columns));
+    const list = namesOf(keys);
     // Each source has a column that others can compare and group by.
-    if (keys.length === 0) values.push({ sql: 'count(*)', type: 'number', name: newName() });
-    const sets =
-      keys.length > 0
-        ? pick([
-            keys.map(({ name }) => name).join(', '),
-            keys.map(({ name }) => name).join(', '),
-            `rollup (${keys.map(({ name }) => name).join(', ')})`,
-          ])
-        : '';
-    const selected = [...keys.map(({ name }) => name), ...values.map((value) => `${value.sql} as ${value.name}`)].join(', ');
-    return {
-      sql: `select ${selected} from (${sql})${sets ? ` group by ${sets}` : ''}`,
-      columns: [...keys, ...values.map(({ name, type }) => ({ name, type }))],
-    };
+    if (keys.length === 0) values.push({ sql: 'count(*)', type: 'number' });
+    else if (random.int(4) === 0) values.push({ sql: `grouping(${list})`, type: 'number' });
+    const single = keys.map(({ name }) => `(${name})`).join(', ');
+    const sets = pick([
+      list,
+      list,
+      list,
+      `rollup (${list})`,
+      `cube (${list})`,
+      `grouping sets (${single}, (${list}))`,
+      `grouping sets (${single})`,
+    ]);
+    const added = values.map((value) => ({ ...value, name: newName() }));
+    const selected = [...keys.map(({ name }) => name), ...added.map((value) => `${value.sql} as ${value.name}`)].join(', ');
+    return { sql: `select ${selected} from (${sql})${keys.length > 0 ? ` group by ${sets}` : ''}`, columns: [...keys, ...added] };
   };
 
   const window = (depth: number): Source => {
     const { sql, columns } = source(depth - 1);
-    const value = { ...aggregate(columns), name: newName() };
-    const over = random.int(4) === 0 ? '' : `partition by ${pick(exact(columns)).name}`;
-    return {
-      sql: `select *, ${value.sql} over (${over}) as ${value.name} from (${sql})`,
-      columns: [...columns, { name: value.name, type: value.type }],
-    };
+    const own = exact(columns);
+    const value = { ...randomWindow(random, own), name: newName() };
+    return { sql: `select ${namesOf(own)}, ${value.sql} as ${value.name} from (${sql})`, columns: [...own, value] };
   };
 
-  const filter = (depth: number): Source => {
+  const qualify = (depth: number): Source => {
+    const { sql, columns } = source(depth - 1);
+    const own = some(exact(columns));
+    const called = pick(['row_number', 'row_number', 'rank', 'dense_rank']);
+    const partition = randomPartition(random, own);
+    const order = randomOrder(random, called === 'row_number' ? own : [pick(own)]);
+    const rank: Column = { name: newName(), type: 'number' };
+    const ranked = `select ${namesOf(own)}, ${called}() over (${partition}order by ${order}) as ${rank.name} from (${sql})`;
+    return { sql: `${ranked} qualify ${rank.name} ${pick(['= 1', '= 1', '= 2', '<= 2', '< 4', '> 1'])}`, columns: [...own, rank] };
+  };
+
+  const subquery = (depth: number): Source => {
     const [outer, inner] = [source(depth - 1), table()];
-    const compared = pair(outer.columns, inner.columns);
-    const correlated = pair(outer.columns, inner.columns);
+    const [compared, correlated] = [pair(outer.columns, inner.columns), pair(outer.columns, inner.columns)];
     if (!compared || !correlated) return outer;
-    const where = pick(['', ` where ${correlated[1]} = ${correlated[0]}`, ` where ${correlated[1]} <> ${correlated[0]}`]);
+    const [{ name: tested }, { name: found, type }] = compared;
+    const rows = `from (${inner.sql})${pick(['', ` where ${compare(correlated, '=')}`, ` where ${compare(correlated, '<>', '<')}`])}`;
     const condition = pick([
-      `${compared[0]} in (select ${compared[1]} from (${inner.sql})${where})`,
-      `${compared[0]} not in (select ${compared[1]} from (${inner.sql})${where})`,
-      `exists (select 1 from (${inner.sql})${where})`,
-      `${compared[0]} >= (select ${pick(['min', 'max'])}(${compared[1]}) from (${inner.sql})${where})`,
-      `(${compared[0]} in (select ${compared[1]} from (${inner.sql})${where}) or ${pick(outer.columns).name} is null)`,
+      `${tested} ${pick(['in', 'not in', '> any', '<= all'])} (select ${found} ${rows})`,
+      `${pick(['exists', 'not exists'])} (select 1 ${rows})`,
+      `${tested} >= (select ${pick(['min', 'max'])}(${found}) ${rows})`,
+      `(${tested} in (select ${found} ${rows}) or ${pick(outer.columns).name} is null)`,
     ]);
-    return { sql: `select * from (${outer.sql}) where ${condition}`, columns: outer.columns };
+    const name = newName();
+    const first = `select ${found} as ${name} ${rows} order by 1 limit`;
+    return pick<Source>([
+      { sql: `select * from (${outer.sql}) where ${condition}`, columns: outer.columns },
+      { sql: `select * from (${outer.sql}) where ${condition}`, columns: outer.columns },
+      { sql: `select *, ${condition} as ${name} from (${outer.sql})`, columns: [...outer.columns, { name, type: 'opaque' }] },
+      { sql: `select *, (${first} 1) as ${name} from (${outer.sql})`, columns: [...outer.columns, { name, type }] },
+      {
+        sql: `select * from (${outer.sql}) ${pick(['join', 'left join'])} lateral (${first} 2) on true`,
+        columns: [...outer.columns, { name, type }],
+      },
+    ]);
   };
 
   const set = (depth: number): Source => {
     const [left, right] = [source(depth - 1), source(depth - 1)];
     const compared = pair(left.columns, right.columns);
     if (!compared) return left;
-    const [column] = left.columns.filter(({ name }) => name === compared[0]);
+    const [l, r] = compared;
     const word = pick(['union', 'union all', 'except', 'except all', 'intersect', 'intersect all']);
-    return { sql: `select ${compared[0]} from (${left.sql}) ${word} select ${compared[1]} from (${right.sql})`, columns: [column!] };
+    return { sql: `select ${l.name} from (${left.sql}) ${word} select ${r.name} from (${right.sql})`, columns: [l] };
   };
 
-  const first = (depth: number): Source => {
+  const distinct = (depth: number): Source => {
     const { sql, columns } = source(depth - 1);
-    const ordered = exact(columns);
-    const list = ordered.map(({ name }) => `${name} ${pick(['asc', 'desc'])} nulls ${pick(['first', 'last'])}`).join(', ');
-    const distinct = `select distinct ${ordered.map(({ name }) => name).join(', ')} from (${sql})`;
-    return { sql: `${distinct} order by ${list} limit ${random.int(8)} offset ${random.int(3)}`, columns: ordered };
+    const own = some(exact(columns));
+    const rows = `${namesOf(own)} from (${sql}) order by ${randomOrder(random, own)}`;
+    const limit = pick(['', ` limit ${random.int(8)} offset ${random.int(3)}`]);
+    const selected = pick([rows, `${rows}, ${pick(exact(columns)).name}`, `on (${pick(own).name}) ${rows}`]);
+    return { sql: `select distinct ${selected}${limit}`, columns: own };
   };
 
   const named = (depth: number): Source => {
@@ -161,7 +184,7 @@ export function randomQuery(random: Random, tables: readonly string[]): string {
     };
   };
 
-  const source = (depth: number): Source =>
-    depth <= 0 ? table() : pick([table, join, join, group, group, window, filter, filter, set, first, named])(depth);
-  return source(3).sql;
+  const operators = { join, asof, group, window, qualify, subquery, set, distinct, named };
+  const source = (depth: number): Source => (depth <= 0 ? table() : pick([table, join, group, ...Object.values(operators)])(depth));
+  return operators[top](depth).sql;
 }

@@ -1,0 +1,54 @@
+/** The building blocks of `known-plan.ts`. Each check throws CannotSplit for a value that it doesn't know. */
+import { CannotSplit } from './cannot-split.ts';
+
+/** @param field where the value is, such as `LOGICAL_GET.names` */
+export type Check = (value: unknown, field: string) => void;
+export type Fields = Readonly<Record<string, Check>>;
+
+export const where =
+  (isKnown: (value: unknown) => boolean): Check =>
+  (value, field) => {
+    if (!isKnown(value)) throw new CannotSplit(`its plan has an unknown value in ${field}`);
+  };
+
+/** For a field that has no effect on the rows, such as a name or a hint for the executor. */
+export const ignored: Check = () => {};
+/** For a number, text or flag whose every value is either handled or refused where it is read. */
+export const scalar: Check = where((value) => value !== undefined && typeof value !== 'object');
+export const empty: Check = where((value) => Array.isArray(value) && value.length === 0);
+export const oneOf = (...known: unknown[]): Check => where((value) => known.includes(value));
+
+export const optional =
+  (check: Check): Check =>
+  (value, field) => {
+    if (value !== undefined && value !== null) check(value, field);
+  };
+
+export const listOf =
+  (check: Check, length?: number): Check =>
+  (value, field) => {
+    where((list) => Array.isArray(list) && list.length === (length ?? list.length))(value, field);
+    for (const item of value as unknown[]) check(item, field);
+  };
+
+/** An object with these fields and no others. */
+export const object =
+  (fields: Fields): Check =>
+  (value, field) => {
+    where((given) => typeof given === 'object' && given !== null)(value, field);
+    const given = value as Record<string, unknown>;
+    const unknown = Object.keys(given).find((name) => !Object.hasOwn(fields, name));
+    if (unknown !== undefined) throw new CannotSplit(`its plan has the unknown field ${field}.${unknown}`);
+    for (const [name, check] of Object.entries(fields)) check(given[name], `${field}.${name}`);
+  };
+
+/** An object whose field `tag` says which other fields it has. @param noun what the note calls it */
+export function union(noun: string, tag: string, kinds: Readonly<Record<string, Fields>>, common: Fields = {}): Check {
+  const checks = new Map(Object.entries(kinds).map(([kind, fields]) => [kind, object({ [tag]: ignored, ...common, ...fields })]));
+  return (value) => {
+    const kind = String((value as Record<string, unknown> | null | undefined)?.[tag]);
+    const check = checks.get(kind);
+    if (!check) throw new CannotSplit(`it has the ${noun} ${kind}`);
+    check(value, kind);
+  };
+}

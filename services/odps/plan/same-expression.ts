@@ -1,0 +1,10 @@
+import type { Expression } from './plan-format.ts';
+
+/** Ignores where they are written, and how they are named. */
+export function isSameExpression(one: Expression, other: Expression): boolean {
+  const text = (expression: Expression): string =>
+    JSON.stringify(expression, function (key, value) {
+      return key === 'query_location' || (key === 'alias' && 'expression_class' in this) ? undefined : value;
+    });
+  return text(one) === text(other);
+}

@@ -1,0 +1,38 @@
+/**
+ * `qualify row_number() over (…) <= n` keeps the first rows of each partition. They are among the first rows that each instance has of that partition, so instances send
+ * only those. The same holds for `rank` and `dense_rank`.
+ */
+import { type Fragment, madeOf } from './fragment.ts';
+import { widthOf } from './plan-columns.ts';
+import type { Expression, Operator, Window } from './plan-format.ts';
+import { column, columnsOf, selectFrom } from './rows.ts';
+import { grouped } from './sizes.ts';
+import { windowSql } from './window-sql.ts';
+
+const RANKS = new Set(['WINDOW_ROW_NUMBER', 'WINDOW_RANK', 'WINDOW_RANK_DENSE']);
+const UPPER_LIMITS = new Set(['COMPARE_EQUAL', 'COMPARE_LESSTHAN', 'COMPARE_LESSTHANOREQUALTO']);
+
+/** With a higher limit, too few rows are dropped to pay for ranking them twice. */
+const RANK_MAX = 1000;
+
+/** @param conditions of the filter above the window. @returns a rank above which they drop all rows, if the operator calculates nothing but that rank */
+export function rankLimit(
+  { children, expressions: [window, ...others] }: Extract<Operator, { type: 'LOGICAL_WINDOW' }>,
+  conditions: readonly Expression[],
+): number | undefined {
+  if (!window || others.length > 0 || !RANKS.has(window.type) || window.arg_orders.length > 0) return undefined;
+  const place = widthOf(children[0]!);
+  const limits = conditions.flatMap((condition) => {
+    if (condition.expression_class !== 'BOUND_COMPARISON' || !UPPER_LIMITS.has(condition.type)) return [];
+    const { left, right } = condition;
+    const isLimit = left.expression_class === 'BOUND_REF' && left.index === place && right.expression_class === 'BOUND_CONSTANT';
+    return isLimit ? [Number(right.value.value)] : [];
+  });
+  return limits.find((limit) => limit >= 1 && limit <= RANK_MAX);
+}
+
+/** The rows of each instance that have at most this rank there. */
+export function topRanks(input: Fragment, window: Window, limit: number): Fragment {
+  const rows = selectFrom(input, new Map(columnsOf(input, 'r')), ` qualify ${windowSql(window, column)} <= ${limit}`);
+  return madeOf([input], rows, input.spread, window.partitions.length > 0 ? grouped(input.size) : Math.min(input.size, limit));
+}
