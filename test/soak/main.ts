@@ -16,6 +16,7 @@ const SOAKS: Record<
   'pangu-breaks': () => import('./pangu-breaks.ts'),
   'pangu-durability': () => import('./pangu-durability.ts'),
   'pangu-kills': () => import('./pangu-kills.ts'),
+  queries: () => import('./queries.ts'),
   rds: () => import('./rds.ts'),
   'rds-moves': () => import('./rds-moves.ts'),
 };
