@@ -1,5 +1,5 @@
 /** The tables as one session sees them: through its transaction, or else as they are. It also deletes the files that the session has stored but not published. */
-import assert from 'node:assert/strict';
+import { assertInvariant } from '../../base/assert.ts';
 import { SqlError } from '../contract.ts';
 import type { IsolationLevel } from '../session-contract.ts';
 import type { TableFile } from './stored-table.ts';
@@ -80,7 +80,7 @@ export class SessionStore {
 
   /** Only a refusal proves that nothing was published. After a lost connection the commit may still succeed, so its files must stay. */
   async #publishing(files: readonly TableFile[], publish: () => Promise<void>): Promise<void> {
-    for (const { path } of files) assert(this.#unpublished.delete(path), `${path} was discarded before it was published`);
+    for (const { path } of files) assertInvariant(this.#unpublished.delete(path), `${path} was discarded before it was published`);
     try {
       await publish();
     } catch (error) {
