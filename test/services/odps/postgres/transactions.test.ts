@@ -130,11 +130,11 @@ describe('a transaction', () => {
     expect(await b('from made')).toEqual([5]);
   });
 
-  test('runs no prepared statement over rows that were rolled back', async () => {
+  test('has no effect on a prepared statement after its rollback', async () => {
     const session = await odps.engine.open(ROOT);
     const transaction = await session.begin({ isolation: 'repeatable read', isSingleStatement: false });
     const { signal } = new AbortController();
-    await (await session.prepare('insert into t values (4)')).run([], signal);
+    await (await session.prepare('delete from t')).run([], signal);
     const prepared = await session.prepare('insert into u from t');
     await transaction.rollback();
     expect(await prepared.run([], signal)).toMatchObject({ changed: 2 });
