@@ -49,6 +49,8 @@ export const jobs = shennong.table(
     user: text('user').notNull(),
     quotaGroup: text('quota_group').notNull(),
     date: text('date').notNull(),
+    period: text('period'),
+    schedule: text('schedule'),
     parameters: jsonb('parameters').$type<Record<string, string>>().notNull(),
     isDated: boolean('is_dated').notNull(),
     at: time('at').notNull(),

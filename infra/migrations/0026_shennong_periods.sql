@@ -1,0 +1,2 @@
+ALTER TABLE "shennong"."jobs" ADD COLUMN "period" text;--> statement-breakpoint
+ALTER TABLE "shennong"."jobs" ADD COLUMN "schedule" text;
