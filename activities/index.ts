@@ -41,6 +41,7 @@ import { createExchange } from './fuxi/exchange.ts';
 import { createPlanJob } from './fuxi/plan-job.ts';
 import { createPublishJob } from './fuxi/publish-job.ts';
 import { createReadFacts } from './fuxi/read-facts.ts';
+import { createScheduleActivities, type ScheduleServices } from './fuxi/read-schedule.ts';
 import { createRecordJob } from './fuxi/record-job.ts';
 import type { createRunBatch } from './fuxi/run-batch.ts';
 import type { FuxiServices } from './fuxi/services.ts';
@@ -62,6 +63,7 @@ import { createRemedyActivities, type RemedyServices } from './shennong/remedy.t
 /** Activities on the task queue `feitian`. Any worker can run them. */
 export function createActivities(
   services: FuxiServices &
+    ScheduleServices &
     DayuServices &
     NodeServices &
     BackupServices &
@@ -81,6 +83,7 @@ export function createActivities(
     cleanupJob: createCleanupJob(services),
     checkAfter: createCheckAfter(services),
     recordJob: createRecordJob(services),
+    ...createScheduleActivities(services),
     checkExpand: createCheckExpand(services),
     applicationsOn: createApplicationsOn(services),
     addNode: createAddNode(services),

@@ -34,8 +34,9 @@ import { connectClient } from './temporal/connect.ts';
 import { connectWorker } from './temporal/connect-worker.ts';
 import { startDailyOssWork } from './temporal/daily-oss-work.ts';
 import { runUntilStopped } from './temporal/run-worker.ts';
-import { isRunning } from './temporal/running-workflows.ts';
+import { isRunning, runStatus } from './temporal/running-workflows.ts';
 import { prepareRuntime } from './temporal/runtime.ts';
+import { readScheduleFields } from './temporal/schedule-fields.ts';
 import { startRemedies } from './temporal/start-remedies.ts';
 import { traceActivities } from './temporal/trace.ts';
 import { startWantedRepairs } from './temporal/wanted-repairs.ts';
@@ -93,6 +94,10 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       otsWork: member.kuafu.service(otsWorkService, `nuwa://${cluster}/${OTS_SERVICE}/`),
       odps: member.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),
       shennong,
+      schedules: {
+        fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
+        hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
+      },
       supervised: launchersProcesses(process.env.FEITIAN_DIR),
       backupSources,
       flushDatabaseLogs: () => flushDatabaseLogs({ ...member, log }),

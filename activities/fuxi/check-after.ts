@@ -19,11 +19,12 @@ export function createCheckAfter(services: FuxiServices) {
   return async function checkAfter(job: Job): Promise<EarlierRun[]> {
     const { jobs, files } = job.after!;
     if (services.submitters) await checkSubmitter(services.submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
-    const runs = await Promise.all(jobs.map(async (earlier) => (await services.shennong.succeededJob(earlier)).run));
+    const answers = await Promise.all(jobs.map((earlier) => services.shennong.succeededJob({ ...earlier, ownGroup: job.quotaGroup })));
     const found = await Promise.all(files.map((pattern) => isThere(services, pattern)));
-    const missing = [...jobs.filter((_, i) => !runs[i]).map(describeEarlier), ...files.filter((_, i) => !found[i])];
+    const unmet = answers.flatMap(({ run, why }, i) => (run ? [] : `${describeEarlier(jobs[i]!)}${why ? `, but ${why}` : ''}`));
+    const missing = [...unmet, ...files.filter((_, i) => !found[i])];
     if (missing.length > 0) throw ApplicationFailure.create({ type: 'Waiting', message: missing.join(', '), category: 'BENIGN' });
-    return runs as EarlierRun[];
+    return answers.map(({ run }) => run!);
   };
 }
 

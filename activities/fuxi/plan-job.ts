@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { activityInfo, heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
 import { newId } from '../../services/base/ids.ts';
+import { describeProblems } from '../../services/base/problems.ts';
 import { quantity } from '../../services/base/units.ts';
 import type { SideInputs, Splits, SplitsFile } from '../../services/fuxi/contract.ts';
 import { outputDirectory, outputsOf, rangesDirectory, taskDirectory } from '../../services/fuxi/contract.ts';
@@ -30,13 +31,14 @@ import { findTaskInputs, type TaskInputs } from './task-inputs.ts';
  * Plans a job: finds its input files, cuts them into splits, creates its private directories and checks that its destinations do not exist. Idempotent.
  * A retry takes over the finished tasks of the failed run whose input is unchanged; its other tasks are planned anew.
  * If the cluster requires signed jobs, the signature and permissions are checked first, so that nobody learns about files that they may not read.
- * Failures: SubmitterUnknown, PermissionDenied, InputNotFound, InputCorrupt, OutputExists, InvalidJob (too many instances, paths of another cluster),
+ * Failures: SubmitterUnknown, PermissionDenied, InputNotFound, InputCorrupt, OutputExists, InvalidJob (a mistake in a query, too many instances, paths of another cluster),
  * StorageFailed.
  */
 export function createPlanJob(services: FuxiServices) {
   return async function planJob({ runId, job }: { runId: string; job: Job }): Promise<PlannedJob> {
     const { pangu, submitters } = services;
     if (submitters) await checkSubmitter(submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
+    await assertQueriesAreValid(services, job);
     try {
       const digest = createHash('sha256').update(JSON.stringify(job.tasks)).digest('base64url');
       const taken = job.retryOf === undefined ? undefined : await takeOverFinished(pangu, { runId, from: job.retryOf, digest });
@@ -90,6 +92,13 @@ export function createPlanJob(services: FuxiServices) {
       throw explainPangu(error, 'planning');
     }
   };
+}
+
+/** A mistake in the query of a later task would show only when the tasks before it have run. */
+async function assertQueriesAreValid({ sql }: FuxiServices, job: Job): Promise<void> {
+  const isLaterQuery = ({ program, input }: Task): boolean => 'sql' in program && input.kind === 'shuffle';
+  const problems = Object.values(job.tasks).some(isLaterQuery) ? await sql.problems(job) : [];
+  if (problems.length > 0) throw refuse('InvalidJob', describeProblems(problems), { details: [problems] });
 }
 
 async function makeDirectories(pangu: PanguClient, runId: string, { name, output }: Task): Promise<void> {

@@ -2,7 +2,7 @@
 import type { Client, ScheduleDescription, ScheduleHandle, ScheduleOptions } from '@temporalio/client';
 import { msToTs, tsToMs } from '@temporalio/common';
 import { type Cron, parseCron } from '../../services/base/cron.ts';
-import { cronCalendars } from '../../services/base/cron-calendars.ts';
+import { periodCalendars } from '../../services/base/cron-calendars.ts';
 import { parseMs } from '../../services/base/units.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import type { Fields } from '../../services/fuxi/core/job-dates.ts';
@@ -37,7 +37,7 @@ export function scheduleOptions(document: Fields, memo: Fields = {}): ScheduleOp
   return {
     scheduleId: PREFIX + name,
     // From last year on, so that a backfill in the Web UI has the right times too.
-    spec: cronCalendars(cronOf(document), new Date().getUTCFullYear() - 1),
+    spec: periodCalendars(cronOf(document), new Date().getUTCFullYear() - 1),
     action: {
       type: 'startWorkflow',
       workflowType: JOB_WORKFLOW_TYPE,
@@ -68,9 +68,12 @@ export interface JobSchedule {
   described: ScheduleDescription;
 }
 
-export async function findSchedule(client: Pick<Client, 'schedule'>, name: string): Promise<JobSchedule | undefined> {
+export const findSchedule = (client: Pick<Client, 'schedule'>, name: string): Promise<JobSchedule | undefined> =>
+  describeSchedule(scheduleHandle(client, name), name);
+
+async function describeSchedule(handle: ScheduleHandle, name: string): Promise<JobSchedule | undefined> {
   try {
-    const described = await scheduleHandle(client, name).describe();
+    const described = await handle.describe();
     return { name, document: (described.action.args?.[0] ?? {}) as Fields, described };
   } catch (error) {
     if ((error as Error).name !== 'ScheduleNotFoundError') throw error;
@@ -110,4 +113,13 @@ export async function jobSchedules(client: Pick<Client, 'schedule'>): Promise<Jo
     if (scheduleId.startsWith(PREFIX)) found.push(await findSchedule(client, scheduleId.slice(PREFIX.length)));
   const isOfJob = (each: JobSchedule | undefined): each is JobSchedule => each?.described.action.workflowType === JOB_WORKFLOW_TYPE;
   return found.filter(isOfJob).sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The other schedules that start jobs. Each has its id as its name. */
+export async function clientSchedules(client: Pick<Client, 'schedule'>): Promise<JobSchedule[]> {
+  const found: (JobSchedule | undefined)[] = [];
+  for await (const { scheduleId, action } of client.schedule.list())
+    if (!scheduleId.startsWith(PREFIX) && action?.workflowType === JOB_WORKFLOW_TYPE)
+      found.push(await describeSchedule(client.schedule.getHandle(scheduleId), scheduleId));
+  return found.filter((each) => each !== undefined);
 }

@@ -3,6 +3,27 @@ import type { Client } from '@temporalio/client';
 /** In queries: workflows that have not ended. Those that were paused in Temporal do not have the status `Running`. */
 export const OPEN = 'CloseTime IS NULL';
 
+/** Text in a query. */
+export const quoted = (text: string): string => `'${text.replace(/[\\']/g, '\\$&')}'`;
+
+/** The first argument of a run, which its first event has. Undefined if it is no JSON. */
+export async function inputOf(
+  { workflowService, options }: Client,
+  { workflowId, runId }: { workflowId: string; runId: string },
+): Promise<unknown> {
+  const { history } = await workflowService.getWorkflowExecutionHistory({
+    namespace: options.namespace,
+    execution: { workflowId, runId },
+    maximumPageSize: 1,
+  });
+  const [input] = history?.events?.[0]?.workflowExecutionStartedEventAttributes?.input?.payloads ?? [];
+  try {
+    return JSON.parse(Buffer.from(input?.data ?? []).toString());
+  } catch {
+    return undefined;
+  }
+}
+
 export const hasEnded = (status: string | undefined): boolean => status !== 'RUNNING' && status !== 'PAUSED';
 
 /** Current status of a run, such as RUNNING. Undefined if the server no longer knows it, because histories are deleted after some days. */

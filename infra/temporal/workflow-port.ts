@@ -5,13 +5,15 @@ import { FEITIAN_QUEUE, type WorkflowPort } from '../../services/fuxi/contract.t
 import type { QueryPort } from '../../services/odps/query-contract.ts';
 import { OTS_WORKFLOWS, type OtsWorkPort, otsWorkflowId } from '../../services/ots/work-contract.ts';
 import type { WorkflowCounter } from '../../services/shennong/contract.ts';
+import type { JobRunsPort } from '../../services/shennong/jobs-contract.ts';
 import { isExpiryPaused, readRestored } from '../backup/restored-file.ts';
 import { connectClient } from './connect.ts';
+import { createJobRuns } from './job-runs.ts';
 import { isRunning, OPEN } from './running-workflows.ts';
 import { startQuery } from './start-query.ts';
 import { startRollout } from './start-rollout.ts';
 
-interface Port extends WorkflowPort, RolloutPort, QueryPort, OtsWorkPort, WorkflowCounter {
+interface Port extends WorkflowPort, RolloutPort, QueryPort, OtsWorkPort, WorkflowCounter, JobRunsPort {
   close(): Promise<void>;
 }
 
@@ -19,6 +21,7 @@ interface Port extends WorkflowPort, RolloutPort, QueryPort, OtsWorkPort, Workfl
 export async function createWorkflowPort(config: TemporalConfig): Promise<Port> {
   const client = await connectClient(config);
   return {
+    ...createJobRuns(client),
     async signal(workflowId, runId, name, payload) {
       try {
         await client.workflow.getHandle(workflowId, runId).signal(name, payload);

@@ -7,6 +7,7 @@
  */
 import { type ClockChange, clockChanges } from './clock-changes.ts';
 import { type Cron, runsOn } from './cron.ts';
+import { endOf, isWholeHours, runsOfChange, timesWithin, unreliableTimes } from './cron-changes.ts';
 
 /** The names of months in Temporal's SDK. */
 const MONTHS = [
@@ -44,6 +45,14 @@ export interface CronCalendars {
   skip: Calendar[];
 }
 
+/**
+ * Intervals count from 1970, so one that is as long as the time since then names an instant. No calendar can tell the two instants of a repeated time apart. The
+ * interval matches again more than 50 years later, far beyond `YEARS`.
+ */
+interface Interval {
+  every: number;
+}
+
 /** The number of years for which the changes of clocks are listed. */
 const YEARS = 30;
 const MINUTE_MS = 60_000;
@@ -52,24 +61,47 @@ const DAY_MS = 24 * HOUR_MS;
 
 /** `year`: the present one. */
 export function cronCalendars(cron: Cron, year: number): CronCalendars {
+  const changes = clockChanges(cron.timeZone, { year, years: YEARS });
+  const changing = cron.hours.length === 24 ? [] : changes.filter((change) => timesWithin(cron, change).length > 0);
+  return hourlyInUtc(cron, changes) ?? inTimeZone(cron, changes, changing, changing);
+}
+
+/** The same for a schedule whose times stand for periods of data, so that none of them may be merged with another (cron-changes.ts). */
+export function periodCalendars(cron: Cron, year: number): CronCalendars & { intervals?: Interval[] } {
+  const changes = clockChanges(cron.timeZone, { year, years: YEARS });
+  const inUtc = changes.every(isWholeHours) && hourlyInUtc(cron, changes);
+  if (inUtc) return inUtc;
+  const changing = changes.filter((change) => timesWithin(cron, unreliableTimes(change)).length > 0);
+  const late = changing.filter((change) => runsOfChange(cron, change)[0]?.startMs === endOf(change));
+  const others = changing.filter((change) => !late.includes(change)).flatMap((change) => runsOfChange(cron, change));
+  return {
+    ...inTimeZone(cron, changes, changing.map(unreliableTimes), late),
+    intervals: others.map(({ startMs }) => ({ every: startMs })),
+  };
+}
+
+/** Of the repeated hour, Temporal may leave out one. Where clocks change by whole hours, a schedule that runs every hour means the same in UTC. */
+function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: readonly ClockChange[]): CronCalendars | undefined {
+  const isHourly = hours.length === 24 && days.length === 31 && months.length === 12 && weekdays.length === 7;
+  const [aheadMs, ...others] = new Set(changes.map(({ offsetMs }) => (offsetMs + DAY_MS) % HOUR_MS));
+  if (!isHourly || aheadMs === undefined || others.length > 0) return undefined;
+  const inUtc = minutes.map((minute) => (minute + 60 - aheadMs / MINUTE_MS) % 60).sort((a, b) => a - b);
+  return { timezone: 'UTC', calendars: [{ minute: allOr(inUtc, 60), hour: '*' }], skip: [] };
+}
+
+/** @param changing the changes whose repeated times are left out @param late those that get a run when they are over */
+function inTimeZone(cron: Cron, changes: ClockChange[], changing: ClockChange[], late: ClockChange[]): CronCalendars {
   const { days, months, weekdays, isEitherDay, timeZone } = cron;
   const time = { minute: allOr(cron.minutes, 60), hour: allOr(cron.hours, 24) };
   const ofYear = months.length < 12 ? { month: months.map((month) => MONTHS[month - 1]!) } : {};
   const ofMonth = days.length < 31 ? { dayOfMonth: [...days] } : {};
   const ofWeek = weekdays.length < 7 ? { dayOfWeek: weekdays.map((weekday) => WEEKDAYS[weekday]!) } : {};
-  const changes = clockChanges(timeZone, { year, years: YEARS });
-  const isHourly = time.hour === '*' && [ofYear, ofMonth, ofWeek].every((restriction) => Object.keys(restriction).length === 0);
-  // Of the repeated hour, Temporal may leave out one. Where the time differs from UTC by whole hours, these lines mean the same in UTC.
-  if (isHourly && changes.length > 0 && changes.every(({ offsetMs }) => offsetMs % HOUR_MS === 0))
-    return { timezone: 'UTC', calendars: [time], skip: [] };
-
   const usual = isEitherDay
     ? [ofMonth, ofWeek].map((day) => ({ ...time, ...ofYear, ...day }))
     : [{ ...time, ...ofYear, ...ofMonth, ...ofWeek }];
   // On a day that has no midnight, Temporal sees the weekday of the day before.
   const withoutMidnight = changes.filter(({ kind, fromMs }) => kind === 'missing' && fromMs % DAY_MS === 0 && runsOn(cron, fromMs));
-  const changing = time.hour === '*' ? [] : changes.filter((change) => runsWithin(cron, change));
-  const instead = changing.map(({ untilMs }) => ({ fromMs: untilMs, untilMs: untilMs + MINUTE_MS }));
+  const instead = late.map(({ untilMs }) => ({ fromMs: untilMs, untilMs: untilMs + MINUTE_MS }));
   const repeated = changing.filter(({ kind }) => kind === 'repeated').flatMap(hoursOf);
   return {
     timezone: timeZone,
@@ -83,14 +115,6 @@ export function cronCalendars(cron: Cron, year: number): CronCalendars {
 }
 
 const allOr = (values: readonly number[], count: number): Numbers => (values.length === count ? '*' : [...values]);
-
-function runsWithin(cron: Cron, { fromMs, untilMs }: ClockChange): boolean {
-  for (let ms = fromMs; ms < untilMs; ms += MINUTE_MS) {
-    const time = new Date(ms);
-    if (cron.hours.includes(time.getUTCHours()) && cron.minutes.includes(time.getUTCMinutes()) && runsOn(cron, ms)) return true;
-  }
-  return false;
-}
 
 interface Span {
   readonly fromMs: number;

@@ -4,6 +4,7 @@ import type { Guard } from '../kuafu/guard-contract.ts';
 import type { QueryPort } from '../odps/query-contract.ts';
 import type { OtsWorkPort } from '../ots/work-contract.ts';
 import type { WorkflowCounter } from '../shennong/contract.ts';
+import type { JobRunsPort } from '../shennong/jobs-contract.ts';
 import type { ProcessIdentity, SecurityConfig } from '../zhongkui/contract.ts';
 
 /**
@@ -50,7 +51,7 @@ export interface RoleConfig {
   databaseUrl?: string;
   temporal?: TemporalConfig;
   /** Connects to Temporal, once for the role, until it has stopped. */
-  workflows?: () => Promise<WorkflowPort & RolloutPort & QueryPort & OtsWorkPort & WorkflowCounter>;
+  workflows?: () => Promise<WorkflowPort & RolloutPort & QueryPort & OtsWorkPort & WorkflowCounter & JobRunsPort>;
   /** Decides which calls this role accepts. @default all */
   guard?: Guard;
   /** The identity for this role's own calls. @default none */

@@ -1,5 +1,7 @@
+import type { Problem } from '../base/problems.ts';
 import type { TableOptions, TableReading } from '../tables/contract.ts';
 import type { SplitsFile, TableFormat } from './contract.ts';
+import type { Job } from './core/document.ts';
 import type { QueryPlan, QueryTablePlan } from './query-contract.ts';
 
 /** Files of an input, as the plan of a job lists them. */
@@ -37,6 +39,8 @@ export interface SqlPlanner {
    * whole input.
    */
   facts(sql: string): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean }>;
+  /** The mistakes in the queries of a job that show without its input. */
+  problems(job: Job): Promise<Problem[]>;
   /** Decides how files are read as one table. Errors: InputCorrupt. @param onFile called now and then */
   read(input: TableInput, named: ReadonlySet<string>, onFile: () => void): Promise<TableReading>;
 }

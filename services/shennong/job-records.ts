@@ -3,10 +3,11 @@ import { createHash } from 'node:crypto';
 import { inArray, sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
 import { groupsAbove, jobMessage, shownTarget } from './core/job-message.ts';
-import type { Delivery, JobRecord, JobTrouble, UsageKey, UsageRow } from './jobs-contract.ts';
+import type { Delivery, JobRecord, JobTrouble, LedgerRun, UsageKey, UsageRow } from './jobs-contract.ts';
 import { jobs, messages, teams } from './tables.ts';
 
 const REASON_LENGTH_MAX = 4_000;
+const NAME_LENGTH_MAX = 200;
 
 /** Postgres stores neither the character 0 nor half a character. */
 const storable = (text: string): string => String(Buffer.from(text.replaceAll('\0', '')));
@@ -15,9 +16,12 @@ const storable = (text: string): string => String(Buffer.from(text.replaceAll('\
 export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
   const record = {
     ...given,
+    // Those of an invalid document can be anything.
+    name: storable(given.name.slice(0, NAME_LENGTH_MAX)),
     user: storable(given.user),
     quotaGroup: storable(given.quotaGroup),
-    parameters: Object.fromEntries(Object.entries(given.parameters).map(([name, value]) => [name, storable(value)])),
+    schedule: given.schedule && storable(given.schedule),
+    parameters: Object.fromEntries(Object.entries(given.parameters).map(([name, value]) => [storable(name), storable(value)])),
     reason: storable(given.reason.slice(0, REASON_LENGTH_MAX)),
   };
   const { atMs, usage, ...fields } = record;
@@ -41,17 +45,24 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
   });
 }
 
-export async function succeededJob(db: Database, { name, date, parameters }: Pick<JobRecord, 'name' | 'date' | 'parameters'>) {
-  // If its parameters are the same with ours laid over them as under them, those that both have agree.
-  const ours = sql`${JSON.stringify(parameters)}::text::jsonb`;
-  const runs = await rows<Pick<JobRecord, 'workflowId' | 'runId' | 'outcome'>>(
+/** The last run of each workflow id, for each group, date and set of parameters. @param days the beginning of their dates */
+export async function endedRuns(db: Database, name: string, days: string): Promise<LedgerRun[]> {
+  const found = await rows<Omit<LedgerRun, 'period' | 'schedule'> & { period: string | null; schedule: string | null }>(
     db,
-    sql`select distinct on (parameters) workflow_id as "workflowId", run_id as "runId", outcome from shennong.jobs
-      where name = ${name} and outcome in ('done', 'failed') and starts_with(date, ${date}) and parameters || ${ours} = ${ours} || parameters
-      order by parameters, date desc, at desc`,
+    sql`select distinct on (quota_group, parameters, date, workflow_id) workflow_id as "workflowId", run_id as "runId", quota_group as "quotaGroup",
+        date, period, schedule, parameters, is_dated as "isDated", outcome, (extract(epoch from at) * 1000)::float8 as "atMs"
+      from shennong.jobs where name = ${name} and outcome <> 'late' and starts_with(date, ${days})
+      order by quota_group, parameters, date, workflow_id, at desc`,
   );
-  const [run] = runs;
-  return run && runs.every(({ outcome }) => outcome === 'done') ? { run: { workflowId: run.workflowId, runId: run.runId } } : {};
+  return found.map(({ period, schedule, ...run }) => ({ ...run, period: period ?? undefined, schedule: schedule ?? undefined }));
+}
+
+export async function hasRunIn(db: Database, name: string, group: string): Promise<boolean> {
+  return (await rows(db, sql`select 1 from shennong.jobs where name = ${name} and quota_group = ${group} limit 1`)).length > 0;
+}
+
+export async function hasEndRecord(db: Database, runId: string): Promise<boolean> {
+  return (await rows(db, sql`select 1 from shennong.jobs where run_id = ${runId} and outcome <> 'late'`)).length > 0;
 }
 
 const KEYS: Readonly<Record<UsageKey, string>> = {
@@ -82,7 +93,8 @@ export async function jobTroubles(db: Database, { sinceMs, limit }: { sinceMs: n
     db,
     sql`select workflow_id as "workflowId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
         exists (select from shennong.jobs later where later.name = j.name and later.at > j.at and later.outcome = 'done'
-          and later.parameters = j.parameters and (not j.is_dated or later.date = j.date)) as "isMended"
+          and later.quota_group = j.quota_group and later.parameters = j.parameters
+          and (not j.is_dated or starts_with(j.date, coalesce(later.period, later.date)) or starts_with(later.date, j.period))) as "isMended"
       from shennong.jobs j where outcome in ('failed', 'late') and not is_step and at >= to_timestamp(${sinceMs / 1_000}) order by at desc limit ${limit}`,
   );
   const failed = await rows<Required<Delivery>>(

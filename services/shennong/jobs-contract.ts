@@ -16,8 +16,12 @@ export const jobRecordSchema = z.object({
   name: z.string(),
   user: z.string(),
   quotaGroup: z.string(),
-  /** The local time for which it ran. Of a job without dates: its start in UTC. */
+  /** The local time for which it ran. Of a job without dates or a schedule: its start in UTC. */
   date: z.string(),
+  /** The beginning of all dates that it stands for. Absent in the records of older versions. */
+  period: z.string().optional(),
+  /** A line of a crontab, with its time zone. */
+  schedule: z.string().optional(),
   parameters: parametersSchema,
   isDated: z.boolean(),
   outcome: z.enum(JOB_OUTCOMES),
@@ -30,6 +34,33 @@ export const jobRecordSchema = z.object({
   usage: usageSchema.optional(),
 });
 export type JobRecord = z.output<typeof jobRecordSchema>;
+
+/** A run in the ledger. `queued`: an open backfill has its date, or it waits in a schedule. `atMs` is its end, or else its start or that of its backfill. */
+export interface LedgerRun
+  extends Pick<JobRecord, 'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'atMs'> {
+  outcome: 'done' | 'failed' | 'cancelled' | 'running' | 'queued';
+}
+
+/** What Shennong asks the workflow engine about jobs. `infra` implements it. */
+export interface JobRunsPort {
+  /** The runs of a job that have not ended, or whose record is still on its way. */
+  unrecordedRuns(name: string): Promise<LedgerRun[]>;
+  /** The runs that have ended since then in a way that leaves them no time for a record. */
+  abruptEnds(sinceMs: number): AsyncIterable<{ runId: string; read(): Promise<JobRecord> }>;
+  /** The schedule that `feitian job` has made for a name, with the runs that wait in it. */
+  scheduleOf(name: string): Promise<(Pick<JobRecord, 'quotaGroup' | 'schedule'> & { queued: LedgerRun[] }) | undefined>;
+}
+
+export const earlierJobSchema = z.object({
+  name: z.string(),
+  /** The beginning of a date. */
+  date: z.string(),
+  parameters: parametersSchema,
+  /** The quota group of that job, if the document names one. */
+  group: z.string().optional(),
+  /** That of the job that asks. Older workers send neither, and mean any group. */
+  ownGroup: z.string().optional(),
+});
 
 /** The only port on which mail has TLS from the start. Alertmanager allows no other. */
 export const SMTPS_PORT = 465;
@@ -56,7 +87,7 @@ const usageRowSchema = usageSchema.extend({
 export type UsageRow = z.output<typeof usageRowSchema>;
 
 const troubleSchema = jobRecordSchema.pick({ workflowId: true, outcome: true, atMs: true, reason: true }).extend({
-  /** The same job has succeeded since, with the same date and parameters. */
+  /** The same job has succeeded since, with the same group, period and parameters. */
   isMended: z.boolean(),
 });
 export type JobTrouble = z.output<typeof troubleSchema>;
@@ -71,13 +102,10 @@ const ADMIN = { operation: 'admin', on: wholeOf('fuxi') } as const;
 export const JOB_METHODS = {
   /** Stores a record, and has the team of a failed or late job told. The same record again changes nothing. */
   recordJob: idempotentMethod({ request: jobRecordSchema, access: ADMIN }),
-  /**
-   * A run that has succeeded for a date that begins so, and that has no other values of these parameters. There is none while the last of such runs has failed, for
-   * any values of its other parameters.
-   */
+  /** A run, if the job has succeeded for all dates that begin so (core/ledger.ts). Otherwise `why` says what is in the way, unless it has not run at all. */
   succeededJob: idempotentMethod({
-    request: z.object({ name: z.string(), date: z.string(), parameters: parametersSchema }),
-    response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional() }),
+    request: earlierJobSchema,
+    response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional(), why: z.string().optional() }),
     access: READ,
   }),
   /** Of the jobs that have ended in this time. Days are those of UTC. */

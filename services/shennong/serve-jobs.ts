@@ -6,25 +6,35 @@ import { type Metrics, tellWhenAsked } from '../base/metrics.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
 import { sendMessages } from './background/send-messages.ts';
 import type { shennongService } from './contract.ts';
-import { forgetJobs, jobTroubles, recordJob, succeededJob, usage } from './job-records.ts';
-import type { JOB_METHODS, UsageRow } from './jobs-contract.ts';
+import { forgetJobs, jobTroubles, recordJob, usage } from './job-records.ts';
+import type { JOB_METHODS, JobRecord, JobRunsPort, UsageRow } from './jobs-contract.ts';
 import type { SHENNONG_METRICS } from './metrics.ts';
+import { createEndRecorder } from './record-ends.ts';
+import { succeededJob } from './succeeded-job.ts';
 import { listTeams, setTeam } from './teams.ts';
 
 const DAY_MS = 86_400_000;
 /** So that a month can be compared with the same one of the year before. */
 const KEEP_MS = 400 * DAY_MS;
 const USAGE_MS = 15_000;
+const ENDS_MS = 10_000;
 
 type Handlers = Pick<ServiceHandlers<typeof shennongService>, keyof typeof JOB_METHODS>;
 
 /** Answers the calls about jobs, sends messages about them, and gives their usage to Prometheus, until the signal aborts. */
 export function serveJobs(
   db: Database,
+  jobRuns: JobRunsPort,
   metrics: Metrics<typeof SHENNONG_METRICS>,
   timing: { clock: Clock; log: Logger; signal: AbortSignal },
 ): { handlers: Handlers; ended: Promise<unknown> } {
   const sending = sendMessages({ db, ...timing });
+  const record = async (job: JobRecord): Promise<void> => {
+    if (await recordJob(db, job)) sending.wake();
+  };
+  const recordEnds = createEndRecorder(db, jobRuns, record);
+  // Temporal and Postgres have alerts of their own.
+  const ending = startLoop({ name: 'jobs.ends', intervalMs: ENDS_MS, firstMs: 0, isPassing: () => true, ...timing, round: recordEnds });
   let used: UsageRow[] = [];
   const round = async (): Promise<void> => {
     const nowMs = Date.now();
@@ -54,16 +64,16 @@ export function serveJobs(
   ];
   return {
     handlers: {
-      async recordJob(record) {
-        if (await recordJob(db, record)) sending.wake();
+      async recordJob(job) {
+        await record(job);
         return {};
       },
-      succeededJob: (request) => succeededJob(db, request),
+      succeededJob: (request) => succeededJob({ db, jobRuns, recordEnds }, request),
       usage: async (request) => ({ rows: await usage(db, request) }),
       jobTroubles: (request) => jobTroubles(db, request),
       setTeam: async (request) => ({ sent: await setTeam(db, request).finally(sending.wake) }),
       teams: async () => ({ teams: await listTeams(db) }),
     },
-    ended: Promise.all([sending.ended, counting.ended]).then(() => untell.map((stop) => stop())),
+    ended: Promise.all([sending.ended, ending.ended, counting.ended]).then(() => untell.map((stop) => stop())),
   };
 }

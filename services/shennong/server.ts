@@ -16,6 +16,7 @@ import { followChildren } from './follow.ts';
 import { serveHttp } from './http.ts';
 import { readHttpToken } from './http-token.ts';
 import { HungProcesses } from './hung-processes.ts';
+import type { JobRunsPort } from './jobs-contract.ts';
 import { SHENNONG_METRICS } from './metrics.ts';
 import { events } from './ops/events.ts';
 import type { ShennongSettings } from './role.ts';
@@ -24,7 +25,7 @@ import { serveJobs } from './serve-jobs.ts';
 import { createAnomalyStore } from './store.ts';
 
 export interface ShennongPorts {
-  workflows: WorkflowCounter;
+  workflows: WorkflowCounter & JobRunsPort;
   /** Additional targets that are not processes of Feitian: `<role>=<host>:<port>`, separated by commas. @default none */
   scrape?: string | undefined;
   /** Its address. @default records end only when Alertmanager says so */
@@ -54,7 +55,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const timing = { clock: systemClock, ...following };
     const counted = countWorkflows({ workflows: ports.workflows, ...timing, ...(ports.countMs ? { intervalMs: ports.countMs } : {}) });
     const metrics = createMetrics(SHENNONG_METRICS);
-    const jobs = serveJobs(db, metrics, timing);
+    const jobs = serveJobs(db, ports.workflows, metrics, timing);
     const { prometheus } = ports;
     const loops = Promise.all([
       counted.ended,

@@ -87,7 +87,7 @@ describe('a schedule', () => {
     });
     await scheduleHandle(test.temporal, 'night').backfill(nights.map(around));
     const day = (ms: number) => new Date(ms).toISOString().slice(0, 10);
-    const expected = nights.flatMap((ms) => [`${day(ms)}T03 us`, `${day(ms + 86_400_000)}T02 us`]);
+    const expected = nights.flatMap((ms) => [`${day(ms)}T02 us`, `${day(ms + 86_400_000)}T02 us`]);
     await eventually(async () => expect((await linesOf('nights')).sort()).toEqual(expected));
     await eventually(async () =>
       expect(await ran('job', 'schedules')).toMatch(/^night +15 2 \* \* \* +Europe\/Berlin +paused .* completed$/m),
@@ -142,6 +142,27 @@ describe('a schedule', () => {
       stdout: expect.stringMatching(/^the job fill-2026-01-07T02:15 has failed; see: .*\n$/),
     });
   });
+});
+
+it('a change of times says which run it leaves out, and `health` names it until the advice is followed', async () => {
+  // A zone in which it is about noon.
+  const hours = new Date().getUTCHours() - 12;
+  const timezone = `Etc/GMT${hours < 0 ? '' : '+'}${hours}`;
+  const at = (hour: number) => saved(shell('moved', 'true', { timezone, schedule: { cron: `0 ${hour} * * *` } }));
+  await ran('job', 'apply', await at(18));
+  const [, advice] = /leaves out 1 run of moved.*: feitian (.*)/.exec((await run('job', 'apply', await at(6))).stderr)!;
+  await eventually(async () => expect((await run('health', '--all')).stdout).toContain(advice));
+  await ran(...advice!.split(' '), '--wait');
+  await eventually(async () => expect((await run('health', '--all')).stdout).not.toContain('moved'));
+  await ran('job', 'schedules', 'remove', 'moved');
+});
+
+it('a mistake in the query of a later task fails the job of a Temporal client before any task runs', async () => {
+  const tasks = { t: { run: { command: ['sh', '-c', `echo ran >${place}/early`] } }, sum: { run: { sql: 'select valeu from input' } } };
+  const pipes = [{ source: { accessPoint: 't:output' }, destination: { accessPoint: 'sum:input' }, shuffle: 'hash' }];
+  const failure = await failureOf(await test.submit({ name: 'typo', tasks, pipes }));
+  expect(failure).toMatchObject({ type: 'InvalidJob', message: expect.stringMatching(/^tasks.sum.run.sql: .*valeu/) });
+  expect(await linesOf('early')).toEqual([]);
 });
 
 it('a job has one backfill at a time, which can be cancelled', async () => {

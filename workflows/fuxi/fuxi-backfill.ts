@@ -6,6 +6,7 @@ import {
   ChildWorkflowCancellationType,
   executeChild,
   ParentClosePolicy,
+  patched,
   setCurrentDetails,
   setHandler,
   workflowInfo,
@@ -13,6 +14,7 @@ import {
 import { codeBlock } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { type BackfillProgress, backfilledJobId, backfillSchema } from '../../services/fuxi/backfill-contract.ts';
+import { backfillProblems } from '../../services/fuxi/core/start-checks.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
 
@@ -23,6 +25,8 @@ export async function fuxiBackfill(document: unknown): Promise<BackfillProgress>
   const parsed = backfillSchema.safeParse(document);
   if (!parsed.success) throw invalidDocument('InvalidBackfill', schemaProblems(parsed.error));
   const { job, dates, atOnce } = parsed.data;
+  const problems = backfillProblems(job, dates, Date.now());
+  if (problems.length > 0 && patched('backfill-is-checked')) throw invalidDocument('InvalidBackfill', problems);
   const progress: BackfillProgress = { startedAtMs: Date.now(), dates: dates.length, done: 0, running: [], failed: [] };
   setHandler(progressQuery, () => progress, { description: 'How many jobs are done, and which run or have failed' });
   const show = (): void => {

@@ -26,7 +26,6 @@ import { FEITIAN_QUEUE, type JobPhase, type JobResult, type TaskInput } from '..
 import { sharedCopies } from '../../services/fuxi/core/copy-task.ts';
 import { jobDetails } from '../../services/fuxi/core/details.ts';
 import { type Job, type ParsedJob, parseJob, type Task } from '../../services/fuxi/core/document.ts';
-import { withDate } from '../../services/fuxi/core/job-dates.ts';
 import { JobState, RERUN_SHARD, type Steered } from '../../services/fuxi/core/job-state.ts';
 import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, SHARDS_AT_ONCE, shardsOf } from '../../services/fuxi/core/shards.ts';
@@ -38,7 +37,8 @@ import { joinWinners, replaceWinners } from '../../services/fuxi/core/winners.ts
 import { invalidDocument } from '../invalid-document.ts';
 import { rootOf } from '../root-of.ts';
 import { fuxiTask } from './fuxi-task.ts';
-import { plannedStartMs, recordOf, startReport, waitForOthers, watchDue } from './job-times.ts';
+import { startOf } from './job-start.ts';
+import { recordOf, startReport, waitForOthers, watchDue } from './job-times.ts';
 import {
   type Control,
   containersLostSignal,
@@ -85,14 +85,15 @@ const PLANNING = { ...STEP, scheduleToCloseTimeout: '15 minutes' } as const;
 /** @param steered by people, before the job started again by itself */
 export async function fuxiJob(given: unknown, steered?: Steered): Promise<JobResult> {
   beginCountingJob();
-  const document = withDate(given, plannedStartMs());
-  const parsed = readDocument(document);
+  const { document, problems, notes, repeats } = await startOf(given, steered !== undefined);
+  const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document);
   if (!parsed.ok) {
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'failed' }]);
     count('jobs', 1, { outcome: 'failed' });
     throw invalidDocument('InvalidJob', parsed.problems);
   }
   const run = new JobRun(parsed.job, document);
+  run.state.startNotes = notes;
   if (steered?.pausedTasks) run.state.steer(steered);
   setHandler(progressQuery, () => run.state.progress(), { description: DESCRIPTIONS.progress });
   setHandler(planQuery, () => run.state.plan ?? null, { description: DESCRIPTIONS.plan });
@@ -131,7 +132,7 @@ export async function fuxiJob(given: unknown, steered?: Steered): Promise<JobRes
     validator: (priority) => run.state.assertPriority(priority),
     description: DESCRIPTIONS.setPriority,
   });
-  return run.main();
+  return repeats === undefined ? run.main() : run.leaveTo(repeats);
 }
 
 /** If the parser throws, the document is invalid. Without this, Temporal would retry the workflow task forever. */
@@ -195,6 +196,13 @@ class JobRun {
     setCurrentDetails(jobDetails(this.state.progress(), this.state.plan, workflowInfo().namespace));
   }
 
+  /** Ends without work and without a record, because another run has the same date. */
+  leaveTo(workflowId: string): JobResult {
+    this.state.startNotes = [`the clocks have gone back, and ${workflowId} has the same date, so this run does nothing`];
+    this.#enter('done');
+    return { outputs: [], tasks: {} };
+  }
+
   async main(): Promise<JobResult> {
     const { name, user, quotaGroup, priority } = this.#job;
     upsertSearchAttributes([
@@ -233,7 +241,7 @@ class JobRun {
 
   async #run(): Promise<JobResult> {
     const { runId } = workflowInfo();
-    if (this.#job.due) await watchDue(this.#job);
+    if (this.#job.due) await watchDue(this.#job, this.#document);
     if (this.#job.after) {
       this.#enter('waiting');
       this.state.waited(await waitForOthers(this.#job), Date.now());
@@ -605,7 +613,7 @@ class JobRun {
     const usage = usageOf(this.#job, progress, Object.keys(this.#planned?.finished?.done ?? {}), (task) =>
       this.state.busy.msOf(task, Date.now()),
     );
-    const record = recordOf(this.#job, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
+    const record = recordOf(this.#document, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
     const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...left, ...(again ? {} : { record }) };
     const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
     const cleaned = await runStep(this.#shortSteps, STEP, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {

@@ -12,7 +12,8 @@ import {
 import type { Activities } from '../../activities/index.ts';
 import type { EarlierRun } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/document.ts';
-import { dateOf, dueMsOf } from '../../services/fuxi/core/job-dates.ts';
+import { dueMsOf } from '../../services/fuxi/core/job-dates.ts';
+import { identityOf, type RunStart } from '../../services/fuxi/core/run-identity.ts';
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import { rootOf } from '../root-of.ts';
 import { fuxiReport } from './fuxi-report.ts';
@@ -51,36 +52,23 @@ export async function waitForOthers(job: Job): Promise<EarlierRun[]> {
   }
 }
 
-export function recordOf(
-  { name, user, quotaGroup, date, parameters = {} }: Job,
-  more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>,
-): JobRecord {
-  const { workflowId, runId, parent, startTime } = workflowInfo();
-  const isDated = date !== undefined;
-  // The jobs of a backfill have dates, and are no steps of it.
-  const isStep = parent !== undefined && !isDated;
-  return {
-    workflowId,
-    runId,
-    name,
-    user,
-    quotaGroup,
-    date: date ?? dateOf(startTime.getTime()),
-    parameters,
-    isDated,
-    isStep,
-    reason: '',
-    ...more,
-  };
+export function runStart(): RunStart {
+  const { parent, memo } = workflowInfo();
+  return { plannedMs: plannedStartMs(), hasParent: parent !== undefined, memo };
+}
+
+export function recordOf(document: unknown, more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>): JobRecord {
+  const { workflowId, runId } = workflowInfo();
+  return { workflowId, runId, ...identityOf(document, runStart()), reason: '', ...more };
 }
 
 /** Has the team told if the job has not ended when it is due. */
-export async function watchDue(job: Job): Promise<void> {
+export async function watchDue(job: Job, document: unknown): Promise<void> {
   const { at, timezone } = job.due!;
   // A job that starts again by itself is late only once.
   const { firstExecutionRunId: runId } = workflowInfo();
   await startReport(
-    recordOf(job, { outcome: 'late', atMs: dueMsOf(at, timezone, plannedStartMs()), runId }),
+    recordOf(document, { outcome: 'late', atMs: dueMsOf(at, timezone, plannedStartMs()), runId }),
     ParentClosePolicy.REQUEST_CANCEL,
   );
 }

@@ -23,7 +23,9 @@ import {
 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 
-type Steps = ActivityInterfaceFor<Pick<Activities, 'planJob' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange'>>;
+type Steps = ActivityInterfaceFor<
+  Pick<Activities, 'planJob' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange' | 'readSchedule' | 'hasStarted'>
+>;
 
 /** Runs one short step of a workflow after the other. Workflows that an older version started have none. */
 export class Turns {

@@ -1,7 +1,9 @@
+import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, InvalidArgumentError } from 'commander';
+import { timetableOf } from '../../../services/base/timetable.ts';
 import { AT_ONCE_MAX, BACKFILL_DATES_MAX, type BackfillProgress, FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
-import { datesOf, localTime } from '../../../services/fuxi/core/job-dates.ts';
-import { cronOf } from '../../temporal/job-schedules.ts';
+import { localTime } from '../../../services/fuxi/core/job-dates.ts';
+import type { JobSchedule } from '../../temporal/job-schedules.ts';
 import { UsageError } from '../ui/action.ts';
 import { date, positiveNumber } from '../ui/arguments.ts';
 import { showProgress } from '../ui/follow-workflow.ts';
@@ -34,23 +36,30 @@ export function registerBackfill(schedules: Command): void {
       startAndFollow(
         options,
         async (client, cluster) => {
-          const { document: job, described } = await runnableSchedule({ client, cluster }, name);
-          const dates = pastDates(job, options);
-          const backfill = { job, dates, atOnce: options.atOnce };
-          // Two at the same time would keep neither the order nor the limit.
-          const id = `backfill-${name}`;
-          const handle = await startWorkflow(client, FUXI_BACKFILL, id, backfill, { memo: described.action.memo ?? {} }).catch(
-            (error: Error) => {
-              if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
-              throw new Error(`a backfill of ${name} is running; wait for it with: feitian job watch ${id}`, { cause: error });
-            },
-          );
-          process.stderr.write(`feitian: ${quantity(dates.length, 'job')}, from ${dates[0]} to ${dates.at(-1)}\n`);
-          return handle;
+          const schedule = await runnableSchedule({ client, cluster }, name);
+          return startBackfill(client, schedule, pastDates(schedule.document, options), options.atOnce);
         },
         { untilEnd: untilBackfillEnds },
       ),
     );
+}
+
+export async function startBackfill(
+  client: Client,
+  { name, document: job, described }: JobSchedule,
+  dates: string[],
+  atOnce: number,
+): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  // Two at the same time would keep neither the order nor the limit.
+  const id = `backfill-${name}`;
+  const handle = await startWorkflow(client, FUXI_BACKFILL, id, { job, dates, atOnce }, { memo: described.action.memo ?? {} }).catch(
+    (error: Error) => {
+      if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
+      throw new Error(`a backfill of ${name} is running; wait for it with: feitian job watch ${id}`, { cause: error });
+    },
+  );
+  process.stderr.write(`feitian: ${quantity(dates.length, 'job')}, from ${dates[0]} to ${dates.at(-1)}\n`);
+  return handle;
 }
 
 function atOnce(text: string): number {
@@ -62,7 +71,9 @@ function pastDates(job: Fields, { from, to }: BackfillOptions): string[] {
   const now = localTime(job.timezone, Date.now());
   if (from.slice(0, to.length) > to) throw new UsageError('--from is after --to');
   if (to > now) throw new UsageError(`--to is in the future: it is ${now}`);
-  const dates = datesOf(cronOf(job), from, to, BACKFILL_DATES_MAX).filter((each) => each <= now);
+  const dates = timetableOf(job)
+    .dates(from, to, BACKFILL_DATES_MAX)
+    .filter((each) => each <= now);
   if (dates.length === 0) throw new UsageError(`the schedule of ${job.name} has no past time on these days`);
   if (dates.length > BACKFILL_DATES_MAX)
     throw new UsageError(`a backfill has at most ${formatCount(BACKFILL_DATES_MAX)} jobs; choose fewer days`);

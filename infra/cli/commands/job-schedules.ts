@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
-import { localTime } from '../../../services/fuxi/core/job-dates.ts';
+import { timetableOf } from '../../../services/base/timetable.ts';
 import { describeValues, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
 import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
 import {
@@ -13,9 +13,11 @@ import {
   scheduleHandle,
   timesWithoutRun,
 } from '../../temporal/job-schedules.ts';
+import { planChange } from '../../temporal/left-out-runs.ts';
 import { isPausedByRestore, resumeSchedule } from '../../temporal/paused-work.ts';
 import { runStatus } from '../../temporal/running-workflows.ts';
 import { asTyped, say, UsageError } from '../ui/action.ts';
+import { ask } from '../ui/ask.ts';
 import { clusterIn, inCluster } from '../ui/cluster.ts';
 import { followJob } from '../ui/follow-job.ts';
 import type { Completing } from '../ui/job-document.ts';
@@ -30,7 +32,7 @@ import { type StartOptions, startAndFollow, withFollowing } from '../ui/start-wo
 import { onTemporal, type Temporal, withTemporal } from '../ui/temporal.ts';
 import { quantity } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
-import { registerBackfill } from './job-backfill.ts';
+import { registerBackfill, startBackfill } from './job-backfill.ts';
 
 interface ScheduleOptions extends VerbOptions, ValueOptions {
   overlap?: string;
@@ -141,13 +143,27 @@ async function apply(file: string, options: ScheduleOptions, withTimes: Completi
     const name = sent.document.name as string;
     const before = await findSchedule(client, name);
     if (before) await assertMaySteer(cluster, `the schedule of ${name}`, before.document);
-    await applySchedule(client, await withUser(sent.document, cluster, false), { source: sent.source });
+    const { leftOut = [], repeated, kept = [] } = before ? await planChange(client, before, sent.document) : {};
+    // Afterwards, Temporal can't tell the old times any more.
+    if (before?.described.state.paused) await tellLeftOut(client, before);
+    const memo = { source: sent.source, ...(kept.length > 0 ? { leftOut: kept } : {}) };
+    await applySchedule(client, await withUser(sent.document, cluster, false), memo);
     const values = describeValues(before?.document.parameters as object | undefined);
     if (before) process.stderr.write(`feitian: this replaces the schedule of ${name}${values === '' ? '' : `, which had ${values}`}\n`);
-    return (await findSchedule(client, name))!;
+    const schedule = (await findSchedule(client, name))!;
+    if (repeated) say(`feitian: ${name} has run at its old time already, and the change adds a run at ${repeated}`);
+    if (leftOut.length > 0) await offerLeftOut(client, schedule, leftOut, options);
+    return schedule;
   });
   await warnIfNobodyIsTold(dir, sent.document);
   return shownSchedule(applied);
+}
+
+async function offerLeftOut(client: Client, schedule: JobSchedule, dates: string[], { json }: VerbOptions): Promise<void> {
+  const { name } = schedule;
+  const why = `the change leaves out ${quantity(dates.length, 'run')} of ${name}, because the new time ${dates.at(-1)} has passed`;
+  process.stderr.write(asTyped(`feitian: ${why}; to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}\n`));
+  if (!json && /^y(es)?$/.test((await ask('Do that now? [y/N]')) ?? '')) await startBackfill(client, schedule, dates, 1);
 }
 
 async function warnIfNobodyIsTold(dir: string, { name, quotaGroup = 'default' }: Fields): Promise<void> {
@@ -159,7 +175,8 @@ async function warnIfNobodyIsTold(dir: string, { name, quotaGroup = 'default' }:
 /** The runs that a pause has left out. */
 async function tellLeftOut(client: Client, schedule: JobSchedule): Promise<void> {
   const { name, document } = schedule;
-  const dates = (await timesWithoutRun(client, schedule, lastRunMs(schedule), Date.now())).map((ms) => localTime(document.timezone, ms));
+  const timetable = timetableOf(document);
+  const dates = (await timesWithoutRun(client, schedule, lastRunMs(schedule), Date.now())).map((ms) => timetable.dateAt(ms));
   if (dates.length === 0) return;
   const advice = `to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}`;
   process.stderr.write(asTyped(`feitian: the pause leaves out ${quantity(dates.length, 'run')} of ${name}; ${advice}\n`));

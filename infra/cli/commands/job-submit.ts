@@ -1,12 +1,13 @@
 import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
+import { hasUnfilledDate } from '../../../services/fuxi/core/start-checks.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { asTyped } from '../ui/action.ts';
 import { followJob } from '../ui/follow-job.ts';
 import { newJobId, signJob } from '../ui/job-document.ts';
-import { type Fields, hasUnfilledDate, type ValueOptions, withSetOption, withUser, withValues } from '../ui/job-values.ts';
+import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from '../ui/job-values.ts';
 import { type AgainOptions, repeatedJob, retriedJob } from '../ui/retry-job.ts';
 import { type SentJob, sendJob } from '../ui/send-job.ts';
 import { type StartOptions, startAndFollow, startWorkflow } from '../ui/start-workflow.ts';

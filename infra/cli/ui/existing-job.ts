@@ -1,6 +1,7 @@
 import type { Client, WorkflowExecutionDescription } from '@temporalio/client';
 import { FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
 import { hasSchedule, JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
+import { inputOf } from '../../temporal/running-workflows.ts';
 import type { Fields } from './job-values.ts';
 
 export async function existingJob(client: Client, id: string, types = [JOB_WORKFLOW_TYPE]): Promise<WorkflowExecutionDescription> {
@@ -16,16 +17,5 @@ export async function existingJob(client: Client, id: string, types = [JOB_WORKF
   throw new Error(`there is no job ${id}; see them with: feitian job list`);
 }
 
-/** The first event of a workflow has its input. */
-export async function documentOf(
-  { workflowService, options }: Client,
-  { workflowId, runId }: WorkflowExecutionDescription,
-): Promise<Fields> {
-  const { history } = await workflowService.getWorkflowExecutionHistory({
-    namespace: options.namespace,
-    execution: { workflowId, runId },
-    maximumPageSize: 1,
-  });
-  const [document] = history?.events?.[0]?.workflowExecutionStartedEventAttributes?.input?.payloads ?? [];
-  return JSON.parse(Buffer.from(document?.data ?? []).toString() || 'null') ?? {};
-}
+export const documentOf = async (client: Client, run: WorkflowExecutionDescription): Promise<Fields> =>
+  ((await inputOf(client, run)) ?? {}) as Fields;

@@ -1,12 +1,9 @@
 /** What `feitian health` looks at. Causes come before what follows from them, and what can't be seen is a problem too. */
-import type { Client } from '@temporalio/client';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { DAYU_MASTER_SERVICE } from '../../../services/dayu/contract.ts';
-import { backfilledJobId } from '../../../services/fuxi/backfill-contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
-import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
 import { LEDGER_LIMIT_MAX } from '../../../services/pangu/healing-contract.ts';
 import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
@@ -14,9 +11,7 @@ import { readRestored } from '../../backup/restored-file.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { processName } from '../../cluster/process-run.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
-import { jobSchedules, lastRunMs, timesWithoutRun } from '../../temporal/job-schedules.ts';
 import { pausedWork } from '../../temporal/paused-work.ts';
-import { runStatus } from '../../temporal/running-workflows.ts';
 import { inCluster, type Membership } from './cluster.ts';
 import { allStatuses as machineStatuses } from './ecs/status.ts';
 import { fuxiMasterOf } from './fuxi.ts';
@@ -25,7 +20,7 @@ import { panguMasterOf } from './pangu-master.ts';
 import { pausedProblems } from './paused-view.ts';
 import { ofOwnPostgres } from './postgres-health.ts';
 import { allStatuses } from './rds/status.ts';
-import { backfillCommand } from './schedule-view.ts';
+import { scheduleProblems } from './schedule-health.ts';
 import { shennongOf } from './shennong.ts';
 import { withTemporal } from './temporal.ts';
 import { quantity } from './units.ts';
@@ -40,9 +35,6 @@ const FULL_SHARE = 0.95;
 const DAY_MS = 86_400_000;
 /** A worker that runs asks Temporal for work at least once a minute. */
 const POLL_MS_MAX = 90_000;
-
-/** A schedule starts a run within this time. */
-const START_MS_MAX = 10_000;
 
 const see = (problem: string, command: string): HealthProblem => ({ problem, advice: `see: feitian ${command}` });
 
@@ -72,7 +64,7 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
   const [workers, services, schedules, paused] = await Promise.all([
     orUnknown('Temporal', ofWorkers(dir)),
     orUnknown('Nuwa', inCluster(dir, ofServices)),
-    orUnknown('schedules', withTemporal(dir, ofSchedules)),
+    orUnknown('schedules', withTemporal(dir, scheduleProblems)),
     orUnknown('paused work', ofPaused(dir)),
   ]);
   // A retry that fails again has the same id.
@@ -113,26 +105,6 @@ const ofWorkers = (dir: string): Promise<HealthProblem[]> =>
 
 const ofPaused = async (dir: string): Promise<HealthProblem[]> =>
   (await readRestored(dir)) ? pausedProblems(await withTemporal(dir, pausedWork), dir) : [];
-
-/** Runs that were left out, or wait for the one before. */
-async function ofSchedules(client: Client): Promise<HealthProblem[]> {
-  const problems: HealthProblem[] = [];
-  for (const schedule of await jobSchedules(client)) {
-    const { name, document, described } = schedule;
-    if (described.state.paused) continue;
-    for (const ms of await timesWithoutRun(client, schedule, Date.now() - DAY_MS, Date.now() - START_MS_MAX)) {
-      const date = localTime(document.timezone, ms);
-      const isFilledBack = (await runStatus(client, backfilledJobId(name, date))) !== undefined;
-      if (isFilledBack) continue;
-      const problem = `the schedule of ${name} has not started its run of ${date}`;
-      const waits = described.policies.overlap === 'BUFFER_ALL' && ms > lastRunMs(schedule);
-      const advice = `to make up for it: feitian ${backfillCommand(name, date, date)}`;
-      problems.push(waits ? see(`${problem}, which waits for the one before`, 'job schedules') : { problem, advice });
-      break;
-    }
-  }
-  return problems;
-}
 
 async function ofFiles(member: Membership): Promise<HealthProblem[]> {
   const { servers } = await panguMasterOf(member).space({}, SOON);

@@ -1,6 +1,6 @@
 import type { Client } from '@temporalio/client';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
-import { OPEN } from '../../temporal/running-workflows.ts';
+import { OPEN, quoted } from '../../temporal/running-workflows.ts';
 import { renderTable, right } from './table.ts';
 import { formatMs, formatTime } from './units.ts';
 
@@ -21,8 +21,6 @@ export interface JobFilter {
   group?: string;
   running?: boolean;
 }
-
-const quoted = (text: string): string => `'${text.replace(/[\\']/g, '\\$&')}'`;
 
 /** The newest first. A group includes those below it. */
 export async function listJobs(client: Client, { limit, user, group, running }: JobFilter): Promise<ListedJob[]> {

@@ -1,6 +1,6 @@
 /** What the command line adds to a job document: `--set`, `--date`, and who submits it. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { type Fields, isDated } from '../../../services/fuxi/core/job-dates.ts';
+import type { Fields } from '../../../services/fuxi/core/job-dates.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { UsageError } from './action.ts';
 import { commandIdentity } from './identity.ts';
@@ -38,10 +38,6 @@ export function withValues(document: Fields, { set, date, timezone }: ValueOptio
     ...(timezone === undefined ? {} : { timezone }),
   };
 }
-
-/** Whether it seems to have a placeholder that stays plain text. */
-export const hasUnfilledDate = (document: unknown): boolean =>
-  !isDated(document) && /(?<![${])\{(date|hour)[-+:}]/.test(JSON.stringify(document));
 
 /** Alice is `user/alice` to Zhongkui. */
 export const userOfKey = (name: string): string => name.replace(/^user\//, '');

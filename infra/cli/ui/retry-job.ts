@@ -1,11 +1,12 @@
 /** Makes the document with which a job runs again: `feitian job retry` and `run-again`. */
-import { createInterface } from 'node:readline/promises';
 import type { WorkflowExecutionDescription } from '@temporalio/client';
 import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
+import { withScheduleFields } from '../../../services/fuxi/core/run-identity.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { asTyped, UsageError } from './action.ts';
+import { ask } from './ask.ts';
 import { documentOf, existingJob } from './existing-job.ts';
 import type { Fields } from './job-values.ts';
 import type { PackedPrograms } from './local-programs.ts';
@@ -68,7 +69,10 @@ async function sentJobOf(
     );
   await assertMaySteer(cluster, id, given);
   const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
-  const job = { document: withDate(given, planned.getTime()) as Fields, source: memo?.source as JobSource | undefined };
+  const job = {
+    document: withDate(withScheduleFields(given, memo), planned.getTime()) as Fields,
+    source: memo?.source as JobSource | undefined,
+  };
   const present = await presentPrograms(job, cluster.name);
   const { date } = job.document;
   if (present.isEdited)
@@ -80,15 +84,9 @@ async function sentJobOf(
 
 async function askWhich(id: string): Promise<'new' | 'old'> {
   const changed = `the programs of ${id} have changed since they were sent`;
-  const refusal = new UsageError(`${changed}; add --program new, or --program old`);
-  if (!process.stdin.isTTY || !process.stderr.isTTY) throw refusal;
-  const lines = createInterface({ input: process.stdin, output: process.stderr });
-  const closed = new Promise<string>((resolve) => lines.once('close', () => resolve('')));
-  const answer = await Promise.race([lines.question(`feitian: ${changed}. Run the new or the old ones? `), closed]).catch(() => '');
-  lines.close();
-  const chosen = answer.trim().toLowerCase();
+  const chosen = await ask(`${changed}. Run the new or the old ones?`);
   if (chosen === 'new' || chosen === 'old') return chosen;
-  throw refusal;
+  throw new UsageError(`${changed}; add --program new, or --program old`);
 }
 
 const notEnded = (id: string): string =>

@@ -1,7 +1,8 @@
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
+import { BUFFER_MAX } from '../../temporal/left-out-runs.ts';
 import { renderTable } from './table.ts';
-import { quantity } from './units.ts';
+import { formatCount, quantity } from './units.ts';
 
 export interface ShownSchedule {
   name: string;
@@ -15,11 +16,13 @@ export interface ShownSchedule {
   missed: number;
   /** Runs that were left out because the one before had not ended. */
   skipped: number;
+  /** Runs that were left out because too many were waiting. */
+  dropped: number;
 }
 
 const NEXT_MAX = 3;
 
-export function shownSchedule({ name, document, described: { info, state } }: JobSchedule): ShownSchedule {
+export function shownSchedule({ name, document, described: { info, state, raw } }: JobSchedule): ShownSchedule {
   const { schedule, timezone = 'UTC' } = document as { schedule?: { cron: string }; timezone?: string };
   return {
     name,
@@ -29,6 +32,7 @@ export function shownSchedule({ name, document, described: { info, state } }: Jo
     next: state.paused ? [] : info.nextActionTimes.slice(0, NEXT_MAX).map((time) => localTime(timezone, time.getTime())),
     missed: info.numActionsMissedCatchupWindow,
     skipped: info.numActionsSkippedOverlap,
+    dropped: Number(raw.info?.bufferDropped ?? 0),
   };
 }
 
@@ -48,9 +52,10 @@ export function scheduleTable(schedules: readonly ShownSchedule[]): string {
     ...[name, cron, timezone, paused ? 'paused' : spoken(next)],
     ...[last?.id ?? '', last?.status ?? ''],
   ]);
-  const leftOut = schedules.flatMap(({ name, missed, skipped }) => [
+  const leftOut = schedules.flatMap(({ name, missed, skipped, dropped }) => [
     ...(missed > 0 ? [`${name} has left out ${quantity(missed, 'run')} that could not start in time`] : []),
     ...(skipped > 0 ? [`${name} has left out ${quantity(skipped, 'run')} because the one before had not ended`] : []),
+    ...(dropped > 0 ? [`${name} has left out ${quantity(dropped, 'run')} because ${formatCount(BUFFER_MAX)} were waiting already`] : []),
   ]);
   return [renderTable(['job', 'schedule', 'time zone', 'next', 'last run', 'status'], rows), ...leftOut].join('\n');
 }

@@ -25,6 +25,7 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
       ...apart(progress.notes ?? []),
       '```',
     );
+  else if (progress.notes) lines.push(...codeBlock(progress.notes.join('\n')));
   const ended = progress.phase === 'failed' || progress.phase === 'cancelled';
   if (progress.outputs.length > 0 && !ended) lines.push('', `Output: ${progress.outputs.map((path) => `\`${path}\``).join(', ')}`);
   return lines.join('\n');

@@ -5,6 +5,7 @@
  */
 import { z } from 'zod';
 import { issueProblems, type Problem } from '../../base/problems.ts';
+import { timetableOf } from '../../base/timetable.ts';
 import { parseMs } from '../../base/units.ts';
 import {
   FENCED_NODE,
@@ -26,7 +27,7 @@ import { dateOf, isDated, localMsOf } from './job-dates.ts';
 import { isObject } from './object-path.ts';
 import { splitPartitions } from './partition-task.ts';
 import { fillDocument, variablesOf } from './placeholders.ts';
-import { type After, isSeveralTimesADay, RUN_FIELDS, runFieldsSchema, timeSchema } from './run-fields.ts';
+import { type After, groupAndName, isSeveralTimesADay, RUN_FIELDS, runFieldsSchema, timeSchema } from './run-fields.ts';
 import { INSTANCES_IN_JOB_MAX } from './shards.ts';
 import { isShared } from './shared-path.ts';
 import { parseSort, splitSort } from './sort-task.ts';
@@ -282,7 +283,7 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
     const { problems } = readJob(document) as { problems: Problem[] };
     return { ok: false, problems: problems.filter(({ path }) => path.startsWith('parameters')) };
   }
-  const values = { date, parameters: given.data ?? {} };
+  const values = { date, timetable: timetableOf(document), parameters: given.data ?? {} };
   const { filled, problems } = fillDocument(document, values);
   if (problems.length > 0) return { ok: false, problems };
   const parsed = readJob(filled);
@@ -301,7 +302,7 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   }
   const jobs = after.jobs
     .map((each) => each.split('@'))
-    .map(([name, day = date.slice(0, 10)]) => ({ name: name!, date: day, parameters: job.parameters ?? {} }));
+    .map(([path, day = date.slice(0, 10)]) => ({ ...groupAndName(path!), date: day, parameters: job.parameters ?? {} }));
   return { ok: true, job: { ...job, after: { jobs, files: after.files, timeoutMs: parseMs(after.timeout)! } } };
 }
 

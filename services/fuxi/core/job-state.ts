@@ -33,6 +33,8 @@ export class JobState {
   plan: JobPlan | undefined;
   /** The runs that it has waited for. */
   cameAfter: EarlierRun[] = [];
+  /** What people should know about the way in which it was started. */
+  startNotes: string[] = [];
   readonly decisions: Decision[] = [];
   readonly busy = new BusyTime();
   #notes: string[] = [];
@@ -226,7 +228,8 @@ export class JobState {
     if (date !== undefined) progress.date = date;
     if (after && this.phase === 'waiting') progress.waitsFor = [...after.jobs.map(describeEarlier), ...after.files];
     if (this.cameAfter.length > 0) progress.after = this.cameAfter;
-    if (this.#notes.length > 0) progress.notes = this.#notes;
+    const notes = [...this.startNotes, ...this.#notes];
+    if (notes.length > 0) progress.notes = notes;
     if (this.#failure !== undefined) progress.failure = this.#failure;
     if (this.#finishedAtMs !== undefined) progress.finishedAtMs = this.#finishedAtMs;
     if (this.#plannedAtMs !== undefined) progress.planMs = this.#plannedAtMs - this.#begunAtMs;

@@ -3,7 +3,7 @@
  * stays, such as `{a,b}` in a pattern and `${HOME}` in a shell. `{{name}}` gives `{name}`.
  */
 import type { Problem } from '../../base/problems.ts';
-import { dateOf, localMsOf } from './job-dates.ts';
+import { dateOf, localMsOf, type Timetable } from '../../base/timetable.ts';
 
 const PLACEHOLDER = /\{(\{[A-Za-z_][^{}\s]*\})\}|(?<!\$)\{([A-Za-z_]\w*)([+-]\d+[A-Za-z]*)?(?::([^{}\s][^{}]*))?\}/g;
 const FORMATS: Readonly<Record<string, string>> = { date: 'yyyy-MM-dd', hour: 'HH' };
@@ -17,12 +17,13 @@ const PARTS: Readonly<Record<string, [from: number, to: number]>> = {
   mm: [14, 16],
 };
 const PART = /yyyy|yy|MM|dd|HH|mm/g;
-const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, d: 86_400_000, w: 604_800_000 };
+const UNIT_MS: Readonly<Record<string, number>> = { d: 86_400_000, w: 604_800_000 };
 /** What means nothing to a shell, to SQL in quotes, or to a pattern of paths. Two points could leave a directory, and two dashes begin a comment. */
 const PLAIN = /^(?!.*(\.\.|--))[\p{L}\p{N}_.,:/=@+-]+$/u;
 
 export interface Values {
   date: string;
+  timetable: Timetable;
   parameters: Readonly<Record<string, string | null>>;
 }
 
@@ -60,12 +61,13 @@ function assertQuoted(sql: string): void {
 }
 
 /** @param isArgument of a command. One that is only a placeholder can have any value */
-function fillText(text: string, { date, parameters }: Values, isArgument: boolean): string {
+function fillText(text: string, values: Values, isArgument: boolean): string {
+  const { parameters } = values;
   const [spaced] = /(?<![${])\{(?:date|hour)(?: +[-+:]|[-+] )[^{}]*\}/.exec(text) ?? [];
   if (spaced) throw new Mistake(`has ${spaced}; write it without spaces, as in {date-1d}`);
   return text.replace(PLACEHOLDER, (found, escaped?: string, name = '', shift?: string, format?: string) => {
     if (escaped !== undefined) return escaped;
-    if (Object.hasOwn(FORMATS, name)) return formatted(shifted(date, shift), format ?? FORMATS[name]!);
+    if (Object.hasOwn(FORMATS, name)) return formatted(shifted(values, shift), format ?? FORMATS[name]!);
     const isKnown = Object.hasOwn(parameters, name);
     // Such as the struct {a:1} in SQL.
     if (!isKnown && format?.search(PART) === -1) return found;
@@ -84,10 +86,11 @@ function fillText(text: string, { date, parameters }: Values, isArgument: boolea
 }
 
 /** Days are those of the calendar, also where clocks change. A month earlier than 31 March is the last day of February. */
-function shifted(date: string, shift = '+0d'): string {
+function shifted({ date, timetable }: Values, shift = '+0d'): string {
   const [, count, unit = ''] = /^([+-]\d{1,4})([hdwM])$/.exec(shift) ?? [];
   if (count === undefined) throw new Mistake(`moves a date by ${shift}; write hours, days, weeks or months, such as -1h, -1d, +2w or -1M`);
   const localMs = localMsOf(date);
+  if (unit === 'h') return dateOf(timetable.addHours(localMs, Number(count)));
   if (unit !== 'M') return dateOf(localMs + Number(count) * UNIT_MS[unit]!);
   const day = new Date(localMs);
   const [year, month] = [day.getUTCFullYear(), day.getUTCMonth() + Number(count)];
@@ -106,8 +109,8 @@ function formatted(date: string, format: string): string {
 const variableOf = (parameter: string): string => `FEITIAN_PARAMETER_${parameter.toUpperCase()}`;
 
 /** What programs get in their environment. */
-export const variablesOf = ({ date, parameters }: Values): Record<string, string> => ({
-  FEITIAN_DATE: fillText('{date}', { date, parameters }, false),
-  FEITIAN_HOUR: fillText('{hour}', { date, parameters }, false),
-  ...Object.fromEntries(Object.entries(parameters).map(([name, value]) => [variableOf(name), String(value)])),
+export const variablesOf = (values: Values): Record<string, string> => ({
+  FEITIAN_DATE: fillText('{date}', values, false),
+  FEITIAN_HOUR: fillText('{hour}', values, false),
+  ...Object.fromEntries(Object.entries(values.parameters).map(([name, value]) => [variableOf(name), String(value)])),
 });

@@ -31,8 +31,8 @@ export const scheduleSchema = z.strictObject({
 });
 
 const AFTER_MAX = 50;
-/** A name, and behind `@` the beginning of a date. */
-const EARLIER_JOB = /^[A-Za-z0-9][\w.-]{0,99}(@\d{4}-\d\d(-\d\d(T\d\d(:\d\d)?)?)?)?$/;
+/** A name, before it perhaps a quota group, and behind `@` the beginning of a date. */
+const EARLIER_JOB = /^([^@/]+\/)*[A-Za-z0-9][\w.-]{0,99}(@\d{4}-\d\d(-\d\d(T\d\d(:\d\d)?)?)?)?$/;
 
 export const RUN_FIELDS = {
   schedule: scheduleSchema.optional(),
@@ -55,7 +55,7 @@ export const RUN_FIELDS = {
   after: z
     .strictObject({
       jobs: z
-        .array(z.string().regex(EARLIER_JOB, 'must be the name of a job, such as "clean" or "clean@{date-1d}"'))
+        .array(z.string().regex(EARLIER_JOB, 'must be the name of a job, such as "clean", "clean@{date-1d}" or "research/clean"'))
         .max(AFTER_MAX)
         .default([]),
       files: z
@@ -81,10 +81,15 @@ export const runFieldsSchema = z.object(RUN_FIELDS);
 
 /** What a job waits for. */
 export interface After {
-  /** Each must have succeeded for a date that begins so, and without other values of these parameters. */
-  jobs: { name: string; date: string; parameters: Record<string, string> }[];
+  /** Each must have succeeded for the dates that begin so, and without other values of these parameters. */
+  jobs: { group?: string; name: string; date: string; parameters: Record<string, string> }[];
   files: string[];
   timeoutMs: number;
+}
+
+export function groupAndName(path: string): { group?: string; name: string } {
+  const at = path.lastIndexOf('/');
+  return at < 0 ? { name: path } : { group: path.slice(0, at), name: path.slice(at + 1) };
 }
 
 export const describeValues = (parameters: object = {}): string =>
@@ -92,9 +97,9 @@ export const describeValues = (parameters: object = {}): string =>
     .map((pair) => pair.join('='))
     .join(' ');
 
-export function describeEarlier({ name, date, parameters }: After['jobs'][number]): string {
+export function describeEarlier({ group, name, date, parameters }: After['jobs'][number]): string {
   const values = describeValues(parameters);
-  return `the job ${name} of ${date}${values === '' ? '' : ` (${values})`}`;
+  return `the job ${group === undefined ? '' : `${group}/`}${name} of ${date}${values === '' ? '' : ` (${values})`}`;
 }
 
 export function isSeveralTimesADay(cron: string): boolean {

@@ -7,6 +7,7 @@ import { FuxiError } from '../contract.ts';
 import { compressionOf } from '../core/compression.ts';
 import { FileInput, type Storage } from '../runner/input-files.ts';
 import type { SqlPlanner, TableInput } from '../sql-contract.ts';
+import { sqlProblems } from './check-job.ts';
 import { type Database, openDatabase } from './database.ts';
 import { explained } from './own-files.ts';
 import { planParquet } from './plan-parquet.ts';
@@ -34,6 +35,7 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
         throw error;
       }
     },
+    problems: sqlProblems,
     async read({ format, options, ...input }, named, onFile) {
       if (options?.encoding !== undefined && !isEncoding(options.encoding))
         throw new FuxiError(

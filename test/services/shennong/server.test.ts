@@ -10,6 +10,7 @@ import type { RoleConfig } from '../../../services/base/role.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
 import { startNuwa } from '../../../services/nuwa/server.ts';
 import { shennongService, type WorkflowCounter } from '../../../services/shennong/contract.ts';
+import type { JobRunsPort } from '../../../services/shennong/jobs-contract.ts';
 import { startShennong } from '../../../services/shennong/server.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
 import { parseMetrics, readingOf, targetsOf } from '../../helpers/scrape.ts';
@@ -23,7 +24,10 @@ let member: Awaited<ReturnType<typeof joinCluster>>;
 let shennong: Awaited<ReturnType<typeof startShennong>>;
 /** What the workflow engine answers; none: it is away. */
 let counts: Record<string, [status: string, count: number][]> | undefined = {};
-const workflows: WorkflowCounter = {
+const workflows: WorkflowCounter & JobRunsPort = {
+  unrecordedRuns: async () => [],
+  async *abruptEnds() {},
+  scheduleOf: async () => undefined,
   async count(type) {
     if (!counts) throw new Error('the engine is away');
     return new Map(counts[type] ?? []);

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
-import { parseCron } from '../../../../services/base/cron.ts';
-import { datesOf, dueMsOf, localMsOf, withDate } from '../../../../services/fuxi/core/job-dates.ts';
+import { timetableOf } from '../../../../services/base/timetable.ts';
+import { dueMsOf, localMsOf, withDate } from '../../../../services/fuxi/core/job-dates.ts';
+
+const inBerlin = (cron: string) => timetableOf({ timezone: 'Europe/Berlin', schedule: { cron } });
 
 test('the date is the local time, unless the document has one', () => {
   const atMs = Date.parse('2026-06-30T22:30Z');
@@ -23,16 +25,16 @@ test.each([
 });
 
 test('the dates of a backfill are the times of the schedule on both days and between them', () => {
-  expect(datesOf(parseCron('15 2 * * 1-5'), '2026-01-02', '2026-01-05', 10)).toEqual(['2026-01-02T02:15', '2026-01-05T02:15']);
-  expect(datesOf(parseCron('* * * * *'), '2026-01-01T23:59', '2026-01-02T00:00', 10)).toEqual(['2026-01-01T23:59', '2026-01-02T00:00']);
-  expect(datesOf(parseCron('* * * * *'), '2000-01-01', '2026-01-01', 10)).toHaveLength(11);
+  expect(inBerlin('15 2 * * 1-5').dates('2026-01-02', '2026-01-05', 10)).toEqual(['2026-01-02T02:15', '2026-01-05T02:15']);
+  expect(inBerlin('* * * * *').dates('2026-01-01T23:59', '2026-01-02T00:00', 10)).toEqual(['2026-01-01T23:59', '2026-01-02T00:00']);
+  expect(inBerlin('* * * * *').dates('2000-01-01', '2026-01-01', 10)).toHaveLength(11);
 });
 
 test.each([
-  ['30 2 * * *', '2026-03-29', ['03:00']],
-  ['30 2 * * *', '2026-10-25', ['03:00']],
+  ['30 2 * * *', '2026-03-29', ['02:30']],
+  ['30 2 * * *', '2026-10-25', ['02:30']],
   ['30 * * * *', '2026-03-29', ['00:30', '01:30', '03:30']],
   ['30 * * * *', '2026-10-25', ['00:30', '01:30', '02:30']],
 ])('a backfill of "%s" on %s, when clocks change, has the times of the schedule', (cron, day, times) => {
-  expect(datesOf(parseCron(`TZ=Europe/Berlin ${cron}`), day, day, 2)).toEqual(times.map((time) => `${day}T${time}`));
+  expect(inBerlin(cron).dates(day, day, 2)).toEqual(times.map((time) => `${day}T${time}`));
 });

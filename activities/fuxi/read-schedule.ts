@@ -1,0 +1,34 @@
+import type { ScheduleFields } from '../../services/fuxi/core/run-identity.ts';
+import type { ServiceClient } from '../../services/kuafu/contract.ts';
+import type { shennongService } from '../../services/shennong/contract.ts';
+import { groupsAbove } from '../../services/shennong/core/job-message.ts';
+
+export interface ScheduleServices {
+  schedules: {
+    /** Undefined if there is no such schedule. @param timezone of the job, if it has one */
+    fieldsOf(scheduleId: string, timezone: string | undefined): Promise<ScheduleFields | undefined>;
+    hasStarted(workflowId: string): Promise<boolean>;
+  };
+  shennong: Pick<ServiceClient<typeof shennongService>, 'teams'>;
+}
+
+/** A job must start also while Shennong is down. */
+const TEAMS_MS_MAX = 1_000;
+
+export function createScheduleActivities({ schedules, shennong }: ScheduleServices) {
+  return {
+    /** What the schedule that has started a job says about its date, and whether anybody is told if the job fails. */
+    async readSchedule(request: {
+      scheduleId: string;
+      timezone?: string | undefined;
+      quotaGroup: string;
+    }): Promise<{ fields: ScheduleFields | undefined; isUntold: boolean }> {
+      const [fields, answer] = await Promise.all([
+        schedules.fieldsOf(request.scheduleId, request.timezone),
+        shennong.teams({}, { timeoutMs: TEAMS_MS_MAX }).catch(() => undefined),
+      ]);
+      return { fields, isUntold: answer?.teams.every(({ group }) => !groupsAbove(request.quotaGroup).includes(group)) ?? false };
+    },
+    hasStarted: (workflowId: string): Promise<boolean> => schedules.hasStarted(workflowId),
+  };
+}

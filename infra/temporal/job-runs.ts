@@ -1,0 +1,143 @@
+/** The runs of jobs that only Temporal knows: those that have not ended, and those that it has ended before they could give their record to Shennong. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
+import { timetableOf } from '../../services/base/timetable.ts';
+import { backfilledJobId, backfillSchema, FUXI_BACKFILL } from '../../services/fuxi/backfill-contract.ts';
+import type { Fields } from '../../services/fuxi/core/job-dates.ts';
+import { datedBy, identityOf, type RunIdentity } from '../../services/fuxi/core/run-identity.ts';
+import { type JobRecord, type JobRunsPort, jobRecordSchema, type LedgerRun } from '../../services/shennong/jobs-contract.ts';
+import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from './job-schedules.ts';
+import { inputOf, OPEN, quoted } from './running-workflows.ts';
+
+const REPORT_WORKFLOW_TYPE = 'fuxiReport';
+/** A job that waits asks every few seconds, and the input of a run never changes. */
+const INPUTS_KEPT_MAX = 1_000;
+/** `HISTORY_EVENT_FILTER_TYPE_CLOSE_EVENT` */
+const CLOSE_EVENT = 2;
+
+export function createJobRuns(client: Client): JobRunsPort {
+  const inputs = new Map<string, unknown>();
+  const keptInputOf = async (run: WorkflowExecutionInfo): Promise<unknown> => {
+    if (inputs.size > INPUTS_KEPT_MAX) inputs.clear();
+    const input = inputs.has(run.runId) ? inputs.get(run.runId) : await inputOf(client, run);
+    inputs.set(run.runId, input);
+    return input;
+  };
+  return {
+    async unrecordedRuns(name) {
+      // A job has no name until a worker has read its document.
+      const ofJob = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND (FeitianJobName = ${quoted(name)} OR FeitianJobName IS NULL)`;
+      const query = `${OPEN} AND (WorkflowType IN ('${FUXI_BACKFILL}', '${REPORT_WORKFLOW_TYPE}') OR (${ofJob}))`;
+      const runs: LedgerRun[] = [];
+      for await (const run of client.workflow.list({ query })) runs.push(...runsOf(run, await keptInputOf(run), name));
+      return runs;
+    },
+    async *abruptEnds(sinceMs) {
+      const beforeItsName = "ExecutionStatus IN ('Failed', 'Canceled') AND FeitianJobName IS NULL";
+      const isAbrupt = `(ExecutionStatus IN ('Terminated', 'TimedOut') OR (${beforeItsName}))`;
+      const query = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND CloseTime > '${new Date(sinceMs).toISOString()}' AND ${isAbrupt}`;
+      for await (const run of client.workflow.list({ query })) yield { runId: run.runId, read: () => recordOfEnd(client, run) };
+    },
+    async scheduleOf(name) {
+      const found = await findSchedule(client, name);
+      if (!found) return undefined;
+      const identity = identityOf(found.document, { plannedMs: Date.now(), hasParent: false });
+      return { ...identity, queued: bufferedRuns(found, identity) };
+    },
+  };
+}
+
+/** The dates of the runs of a job that have started since then, however they have ended. @param withScheduled also those that a schedule has started */
+export async function startedDates(
+  client: Client,
+  document: Fields,
+  { sinceMs, withScheduled }: { sinceMs: number; withScheduled: boolean },
+): Promise<string[]> {
+  const job = identityOf(document, { plannedMs: sinceMs, hasParent: false });
+  const conditions = [
+    `WorkflowType = '${JOB_WORKFLOW_TYPE}'`,
+    `FeitianJobName = ${quoted(job.name)} AND FeitianQuotaGroup = ${quoted(job.quotaGroup)}`,
+    `StartTime > '${new Date(sinceMs).toISOString()}'`,
+    ...(withScheduled ? [] : ['TemporalScheduledById IS NULL']),
+  ];
+  const dates: string[] = [];
+  for await (const run of client.workflow.list({ query: conditions.join(' AND ') })) {
+    const { date, parameters } = identityOfRun(run, await inputOf(client, run));
+    if (isDeepStrictEqual(parameters, job.parameters)) dates.push(date);
+  }
+  return dates;
+}
+
+/** Temporal tells only how many runs wait in a schedule, as in a backfill from the Web UI. They are for the times after that of its last run. */
+function bufferedRuns({ document, described }: JobSchedule, identity: RunIdentity): LedgerRun[] {
+  const count = Number(described.raw.info?.bufferSize ?? 0);
+  const last = described.info.recentActions.at(-1);
+  if (count === 0 || !last) return [];
+  const timetable = timetableOf(document);
+  const from = timetable.dateAt(last.scheduledAt.getTime());
+  const dates = timetable.dates(from, timetable.dateAt(Date.now()), count).filter((date) => date > from);
+  return dates.slice(0, count).map((date) => ({
+    ...identity,
+    ...datedBy(timetable, date),
+    workflowId: `the run of ${date} in ${described.scheduleId}`,
+    runId: '',
+    outcome: 'queued',
+    atMs: last.takenAt.getTime(),
+  }));
+}
+
+function identityOfRun({ searchAttributes, startTime, parentExecution, memo }: WorkflowExecutionInfo, document: unknown): RunIdentity {
+  const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
+  return identityOf(document, { plannedMs: planned.getTime(), hasParent: parentExecution !== undefined, memo });
+}
+
+/** The runs of a job that an open workflow stands for. */
+function runsOf(run: WorkflowExecutionInfo, input: unknown, name: string): LedgerRun[] {
+  const { type, workflowId, runId, startTime } = run;
+  const atMs = startTime.getTime();
+  if (type === REPORT_WORKFLOW_TYPE) {
+    const record = jobRecordSchema.safeParse(input).data;
+    return record?.name === name && record.outcome !== 'late' ? [{ ...record, outcome: record.outcome }] : [];
+  }
+  if (type === JOB_WORKFLOW_TYPE) {
+    const identity = identityOfRun(run, input);
+    return identity.name === name ? [{ ...identity, workflowId, runId, outcome: 'running', atMs }] : [];
+  }
+  const backfill = backfillSchema.safeParse(input).data;
+  if (backfill?.job.name !== name) return [];
+  const identity = identityOfRun(run, { ...backfill.job, date: backfill.dates[0] });
+  const timetable = timetableOf(backfill.job as Fields);
+  return backfill.dates.map((date) => ({
+    ...identity,
+    ...datedBy(timetable, date),
+    workflowId: backfilledJobId(name, date),
+    runId,
+    outcome: 'queued',
+    atMs,
+  }));
+}
+
+async function recordOfEnd(client: Client, run: WorkflowExecutionInfo): Promise<JobRecord> {
+  const { workflowId, runId, status, closeTime } = run;
+  const { history } = await client.workflowService.getWorkflowExecutionHistory({
+    namespace: client.options.namespace,
+    execution: { workflowId, runId },
+    historyEventFilterType: CLOSE_EVENT,
+  });
+  const end = history?.events?.at(-1);
+  const { identity, reason: given } = end?.workflowExecutionTerminatedEventAttributes ?? {};
+  const reasons: Readonly<Record<string, string>> = {
+    TERMINATED: `the job was terminated in Temporal${identity ? ` by ${identity}` : ''}${given ? `: ${given}` : ''}`,
+    TIMED_OUT:
+      'Temporal has ended the job at the execution timeout or the run timeout of its workflow; raise that, or use "timeout" in the document',
+    FAILED: end?.workflowExecutionFailedEventAttributes?.failure?.message ?? '',
+  };
+  return {
+    ...identityOfRun(run, await inputOf(client, run)),
+    workflowId,
+    runId,
+    outcome: status.name === 'CANCELLED' ? 'cancelled' : 'failed',
+    atMs: closeTime!.getTime(),
+    reason: reasons[status.name] ?? '',
+  };
+}

@@ -1,0 +1,71 @@
+/**
+ * The runs that a schedule has left out within the last day, and that nobody has made up for. When a schedule is changed, Temporal can't tell its earlier times any
+ * more. So what was left out until then, or by the change itself, is kept in the memo of its action.
+ */
+import type { Client } from '@temporalio/client';
+import { timetableOf } from '../../services/base/timetable.ts';
+import type { Fields } from '../../services/fuxi/core/job-dates.ts';
+import { type ScheduleChange, scheduleChange } from '../../services/fuxi/core/schedule-change.ts';
+import { startedDates } from './job-runs.ts';
+import { type JobSchedule, lastRunMs, timesWithoutRun } from './job-schedules.ts';
+import { scheduleFields } from './schedule-fields.ts';
+
+const DAY_MS = 86_400_000;
+/** A schedule starts a run within this time. */
+const START_MS_MAX = 10_000;
+/** Each run of the schedule gets a copy of the memo. */
+const KEPT_MAX = 24;
+
+export interface LeftOutRun {
+  date: string;
+  /** When it was left out. */
+  atMs: number;
+  /** It will start when the run before it has ended. */
+  waits?: true;
+}
+
+/** The oldest first. */
+export async function leftOutRuns(client: Client, schedule: JobSchedule): Promise<LeftOutRun[]> {
+  const { document, described } = schedule;
+  const sinceMs = Date.now() - DAY_MS;
+  const timetable = timetableOf({
+    ...scheduleFields(described.raw.schedule?.spec ?? {}, document.timezone as string | undefined),
+    ...document,
+  });
+  const isQueue = described.policies.overlap === 'BUFFER_ALL' && !isBufferFull(schedule);
+  const times = described.state.paused ? [] : await timesWithoutRun(client, schedule, sinceMs, Date.now() - START_MS_MAX);
+  const missed = times.map(
+    (atMs): LeftOutRun => ({ date: timetable.dateAt(atMs), atMs, ...(isQueue && atMs > lastRunMs(schedule) ? { waits: true } : {}) }),
+  );
+  const kept = ((described.action.memo?.leftOut ?? []) as LeftOutRun[]).filter(({ atMs }) => atMs > sinceMs);
+  const withoutRun = async (runs: LeftOutRun[], withScheduled: boolean): Promise<LeftOutRun[]> => {
+    if (runs.length === 0) return [];
+    const dates = await startedDates(client, document, { sinceMs, withScheduled });
+    const periods = new Set(dates.map((date) => timetable.periodOf(date)));
+    return runs.filter(({ date }) => !periods.has(timetable.periodOf(date)));
+  };
+  return [...(await withoutRun(kept, true)), ...(await withoutRun(missed, false))];
+}
+
+/** Temporal keeps at most so many runs of a schedule waiting, and drops those that come later. */
+export const BUFFER_MAX = 1_000;
+
+export const isBufferFull = ({ described }: JobSchedule): boolean => Number(described.raw.info?.bufferSize ?? 0) >= BUFFER_MAX;
+
+/** What it means to give a schedule this document. `kept` is for its memo. */
+export async function planChange(client: Client, before: JobSchedule, document: Fields): Promise<ScheduleChange & { kept: LeftOutRun[] }> {
+  const nowMs = Date.now();
+  const [old, timetable] = [timetableOf(before.document), timetableOf(document)];
+  const lastMs = lastRunMs(before);
+  const change = scheduleChange(old, timetable, nowMs, lastMs > 0 ? old.dateAt(lastMs) : undefined);
+  const started = change.leftOut.length > 0 ? await startedDates(client, document, { sinceMs: nowMs - DAY_MS, withScheduled: true }) : [];
+  const periods = new Set(started.map((date) => timetable.periodOf(date)));
+  const leftOut = change.leftOut.filter((date) => !periods.has(timetable.periodOf(date)));
+  // A backfill knows only the new times, and one of them that is still to come makes up for its period.
+  const earlier = (await leftOutRuns(client, before)).flatMap(({ date, atMs, waits }) => {
+    const day = date.slice(0, 10);
+    const moved = waits ? undefined : timetable.dates(day, day).find((each) => timetable.periodOf(each) === timetable.periodOf(date));
+    return moved !== undefined && moved <= timetable.dateAt(nowMs) ? { date: moved, atMs } : [];
+  });
+  return { ...change, leftOut, kept: [...earlier, ...leftOut.map((date) => ({ date, atMs: nowMs }))].slice(0, KEPT_MAX) };
+}

@@ -1,0 +1,80 @@
+/** Reads the times of a schedule that a Temporal client has made, as far as a line of a crontab can say them. */
+import type { Client } from '@temporalio/client';
+import { tsToMs } from '@temporalio/common';
+import type { temporal } from '@temporalio/proto';
+import { offsetOf } from '../../services/base/clock-changes.ts';
+import { isTimeZone } from '../../services/base/cron.ts';
+import type { ScheduleFields } from '../../services/fuxi/core/run-identity.ts';
+
+type Spec = temporal.api.schedule.v1.IScheduleSpec;
+type Ranges = temporal.api.schedule.v1.IRange[] | null | undefined;
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+
+/** Undefined if there is no such schedule. */
+export async function readScheduleFields(
+  client: Client,
+  scheduleId: string,
+  timezone: string | undefined,
+): Promise<ScheduleFields | undefined> {
+  try {
+    return scheduleFields((await client.schedule.getHandle(scheduleId).describe()).raw.schedule?.spec ?? {}, timezone);
+  } catch (error) {
+    if ((error as Error).name !== 'ScheduleNotFoundError') throw error;
+    return undefined;
+  }
+}
+
+/** @param timezone of the job, if it has one. The times are given only if they mean the same there */
+export function scheduleFields(spec: Spec, timezone: string | undefined): ScheduleFields {
+  const zone = spec.timezoneName ? { timezone: spec.timezoneName } : {};
+  const [calendars, intervals] = [spec.structuredCalendar ?? [], spec.interval ?? []];
+  if (calendars.length + intervals.length !== 1 || spec.excludeStructuredCalendar?.length) return zone;
+  const cron = calendars[0] ? cronOfCalendar(calendars[0]) : cronOfInterval(intervals[0]!);
+  // Intervals know no time zone.
+  const [ofTimes, ofJob] = [(calendars[0] && spec.timezoneName) || 'UTC', timezone ?? (spec.timezoneName || 'UTC')];
+  const meansTheSame = ofTimes === ofJob || (cron?.endsWith(' * * * *') && areWholeHoursApart(ofTimes, ofJob));
+  return cron && meansTheSame ? { ...zone, schedule: { cron } } : zone;
+}
+
+function areWholeHoursApart(one: string, other: string): boolean {
+  const nowMs = Date.now();
+  return isTimeZone(one) && isTimeZone(other) && (offsetOf(one)(nowMs) - offsetOf(other)(nowMs)) % HOUR_MS === 0;
+}
+
+function valuesOf(ranges: Ranges): number[] {
+  const values = new Set<number>();
+  for (const { start, end, step } of ranges ?? [])
+    for (let value = start ?? 0; value <= Math.max(start ?? 0, end ?? 0); value += step || 1) values.add(value);
+  return [...values].sort((a, b) => a - b);
+}
+
+const fieldOf = (values: number[], count: number): string => (values.length === count ? '*' : values.join(','));
+
+function cronOfCalendar(calendar: temporal.api.schedule.v1.IStructuredCalendarSpec): string | undefined {
+  const { second, minute, hour, dayOfMonth, month, dayOfWeek, year } = calendar;
+  const counted: [Ranges, number][] = [
+    [minute, 60],
+    [hour, 24],
+    [dayOfMonth, 31],
+    [month, 12],
+    [dayOfWeek, 7],
+  ];
+  const fields = counted.map(([ranges, count]) => fieldOf(valuesOf(ranges), count));
+  // Temporal wants both days to match, and cron only one of them.
+  const hasBothDays = fields[2] !== '*' && fields[4] !== '*';
+  return valuesOf(second).length !== 1 || year?.length || hasBothDays || fields.includes('') ? undefined : fields.join(' ');
+}
+
+function cronOfInterval({ interval, phase }: temporal.api.schedule.v1.IIntervalSpec): string | undefined {
+  const [every, first] = [tsToMs(interval) / MINUTE_MS, Math.floor((phase ? tsToMs(phase) : 0) / MINUTE_MS)];
+  const steps = (from: number, step: number, count: number): string =>
+    fieldOf(
+      Array.from({ length: count / step }, (_, i) => from + i * step),
+      count,
+    );
+  if (!Number.isInteger(every)) return undefined;
+  if (60 % every === 0) return `${steps(first, every, 60)} * * * *`;
+  return every % 60 === 0 && 24 % (every / 60) === 0 ? `${first % 60} ${steps(Math.floor(first / 60), every / 60, 24)} * * *` : undefined;
+}

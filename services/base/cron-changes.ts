@@ -1,0 +1,74 @@
+/**
+ * What a schedule does where clocks change, if each of its times stands for a period of data. Every time that the clock shows gets one run, also if it shows it
+ * twice. The times that the clock skips get one run together, unless the schedule runs every hour then, because an hour that does not exist has no data. Local
+ * times are given as if they were in UTC.
+ */
+import type { ClockChange } from './clock-changes.ts';
+import { type Cron, runsOn } from './cron.ts';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+/** Sets a run apart from the one that the schedule has at the full minute. */
+const APART_MS = 1_000;
+
+/** A run for a time within a clock change. */
+export interface ChangeRun {
+  readonly localMs: number;
+  /** When it starts, in UTC. */
+  readonly startMs: number;
+}
+
+export function runsAt(cron: Cron, localMs: number): boolean {
+  const time = new Date(localMs);
+  return cron.hours.includes(time.getUTCHours()) && cron.minutes.includes(time.getUTCMinutes()) && runsOn(cron, localMs);
+}
+
+export function timesWithin(cron: Cron, { fromMs, untilMs }: ClockChange): number[] {
+  const times: number[] = [];
+  for (let ms = fromMs; ms < untilMs; ms += MINUTE_MS) if (runsAt(cron, ms)) times.push(ms);
+  return times;
+}
+
+/** When the missing or repeated times are over, in UTC. */
+export const endOf = ({ untilMs, offsetMs }: ClockChange): number => untilMs - offsetMs;
+
+/** On Lord Howe Island, clocks change by half an hour, and on the Chatham Islands at 02:45. */
+export const isWholeHours = ({ fromMs, untilMs }: ClockChange): boolean => fromMs % HOUR_MS === 0 && untilMs % HOUR_MS === 0;
+
+const isOneWholeHour = (change: ClockChange): boolean => isWholeHours(change) && change.untilMs - change.fromMs === HOUR_MS;
+
+/** Whether the schedule runs in the hours of the change, the hour before them and the hour after them. */
+export function isHourlyAround({ hours }: Cron, { fromMs, untilMs }: ClockChange): boolean {
+  for (let ms = fromMs - HOUR_MS; ms <= untilMs; ms += HOUR_MS) if (!hours.includes(new Date(ms).getUTCHours())) return false;
+  return true;
+}
+
+/** When the run starts that makes up for the times of a change, in UTC. */
+const lateStartMs = (cron: Cron, change: ClockChange): number => endOf(change) + (runsAt(cron, change.untilMs) ? APART_MS : 0);
+
+/** The time of the schedule that a run makes up for, if it starts when a change is over. */
+export function delayedTime(cron: Cron, change: ClockChange, startMs: number): number | undefined {
+  const isOwnRun = change.kind === 'repeated' && runsAt(cron, change.untilMs);
+  return startMs === lateStartMs(cron, change) && !isOwnRun ? timesWithin(cron, change)[0] : undefined;
+}
+
+/**
+ * The local times around a change that can't be left to Temporal's calendars. Unless exactly one whole hour is repeated, Temporal starts runs at wrong times in
+ * the hours around it.
+ */
+export function unreliableTimes(change: ClockChange): ClockChange {
+  if (change.kind === 'missing' || isOneWholeHour(change)) return change;
+  const [fromMs, untilMs] = [(Math.ceil(change.fromMs / HOUR_MS) - 1) * HOUR_MS, (Math.ceil(change.untilMs / HOUR_MS) + 1) * HOUR_MS];
+  return { ...change, fromMs, untilMs };
+}
+
+/** The runs for the times that are missing or unreliable. */
+export function runsOfChange(cron: Cron, change: ClockChange): ChangeRun[] {
+  const times = timesWithin(cron, unreliableTimes(change));
+  if (times.length === 0) return [];
+  const late = [{ localMs: times[0]!, startMs: lateStartMs(cron, change) }];
+  if (change.kind === 'missing') return isWholeHours(change) && isHourlyAround(cron, change) ? [] : late;
+  if (isOneWholeHour(change) && times.length === 1 && !runsAt(cron, change.untilMs) && !isHourlyAround(cron, change)) return late;
+  const offsetAt = (localMs: number): number => change.offsetMs + (localMs < change.untilMs ? change.untilMs - change.fromMs : 0);
+  return times.map((localMs) => ({ localMs, startMs: localMs - offsetAt(localMs) + APART_MS }));
+}

@@ -1,0 +1,127 @@
+/**
+ * The dates of a job: which ones its schedule has, which one a run gets, and which one lies some hours earlier. A date is a local time, so it names a period as the
+ * clock shows it. An hour that the clock shows twice is one period, and an hour that it skips is none.
+ */
+import { type ClockChange, clockChanges, offsetOf } from './clock-changes.ts';
+import { type Cron, CronError, isTimeZone, parseCron, runsOn } from './cron.ts';
+import { delayedTime, isHourlyAround, isWholeHours, runsAt, runsOfChange } from './cron-changes.ts';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+
+/** A local time as if it were in UTC. @returns NaN unless it is a day, or a day with hour and minute */
+export function localMsOf(date: string): number {
+  const whole = date.includes('T') ? date : `${date}T00:00`;
+  const ms = /^\d{4}-\d\d-\d\dT\d\d:\d\d$/.test(whole) ? Date.parse(`${whole}Z`) : Number.NaN;
+  // JavaScript makes 2 March of 30 February.
+  return !Number.isNaN(ms) && dateOf(ms) === whole ? ms : Number.NaN;
+}
+
+export const dateOf = (localMs: number): string => new Date(localMs).toISOString().slice(0, 16);
+
+/** The document need not be valid: a time zone that can't be read is UTC, and such a schedule is none. */
+export function timetableOf({ timezone, schedule }: { timezone?: unknown; schedule?: unknown }): Timetable {
+  const zone = typeof timezone === 'string' && isTimeZone(timezone) ? timezone : 'UTC';
+  const { cron } = (schedule ?? {}) as { cron?: unknown };
+  try {
+    return new Timetable(zone, typeof cron === 'string' && !cron.includes('TZ=') ? parseCron(cron) : undefined);
+  } catch (error) {
+    if (!(error instanceof CronError)) throw error;
+    return new Timetable(zone);
+  }
+}
+
+export class Timetable {
+  readonly timezone: string;
+  readonly cron: Cron | undefined;
+  readonly #offsetAt: (ms: number) => number;
+  readonly #changesByYear = new Map<number, ClockChange[]>();
+
+  constructor(timezone: string, cron?: Cron) {
+    this.timezone = timezone;
+    this.cron = cron;
+    this.#offsetAt = offsetOf(timezone);
+  }
+
+  /** The date of a run that is to start at this instant. A run that a clock change has delayed keeps the time of its schedule. */
+  dateAt(atMs: number): string {
+    const { cron } = this;
+    const [change] = cron ? this.#changes(atMs - DAY_MS, atMs + DAY_MS) : [];
+    return dateOf((change && delayedTime(cron!, change, atMs)) ?? atMs + this.#offsetAt(atMs));
+  }
+
+  /** The earlier instant at which the clock has shown the same time, if it has gone back since. */
+  firstShownMs(atMs: number): number | undefined {
+    const change = this.#changes(atMs - DAY_MS, atMs + DAY_MS).find(
+      ({ kind, fromMs, untilMs, offsetMs }) => kind === 'repeated' && fromMs <= atMs + offsetMs && atMs + offsetMs < untilMs,
+    );
+    return change && atMs - (change.untilMs - change.fromMs);
+  }
+
+  /** The dates of the schedule from one day or time to another, both included, but no more than `max` + 1. */
+  dates(from: string, to: string, max = Number.POSITIVE_INFINITY): string[] {
+    const { cron } = this;
+    const dates: string[] = [];
+    for (let dayMs = localMsOf(from.slice(0, 10)); cron && dayMs <= localMsOf(to) && dates.length <= max; dayMs += DAY_MS) {
+      if (!runsOn(cron, dayMs)) continue;
+      const changes = this.#changes(dayMs, dayMs + DAY_MS);
+      for (const ms of cron.hours.flatMap((hour) => cron.minutes.map((minute) => dayMs + (60 * hour + minute) * MINUTE_MS))) {
+        const change = changes.find(({ fromMs, untilMs }) => fromMs <= ms && ms < untilMs);
+        if (change?.kind === 'missing' && runsOfChange(cron, change)[0]?.localMs !== ms) continue;
+        const date = dateOf(ms);
+        if (date >= from && date.slice(0, to.length) <= to) dates.push(date);
+      }
+    }
+    return dates.slice(0, max + 1);
+  }
+
+  /**
+   * The period that a run stands for, as the beginning of its dates: the month of a monthly job, the day of one that runs once a day at most, or else the hour or
+   * the scheduled minute. Without a schedule it is the date as it was given.
+   */
+  periodOf(date: string): string {
+    if (!this.cron) return date;
+    const { minutes, hours, days, weekdays, isEitherDay } = this.cron;
+    const isMonthly = days.length === 1 && weekdays.length === 7 && !isEitherDay;
+    if (minutes.length * hours.length === 1) return date.slice(0, (isMonthly ? 'yyyy-MM' : 'yyyy-MM-dd').length);
+    const [hour, minute] = (date.includes('T') ? date : `${date}T00:00`).split(':');
+    if (minutes.length === 1) return hour!;
+    return `${hour}:${String(minutes.findLast((each) => each <= Number(minute)) ?? minutes[0]).padStart(2, '0')}`;
+  }
+
+  /** The times of the schedule between two local times that the clock skips, and that need a run all the same. */
+  skippedDates(fromMs: number, untilMs: number): string[] {
+    const { cron } = this;
+    const missing = this.#changes(fromMs, untilMs).filter(({ kind }) => kind === 'missing');
+    return missing.flatMap((change) => (cron ? runsOfChange(cron, change) : [])).map(({ localMs }) => dateOf(localMs));
+  }
+
+  /**
+   * A job that runs every hour does not count an hour that the clock skips, so that each hour is reached from exactly one run. Any other job moves by the clock,
+   * so that 6 hours before 06:00 is always midnight. It passes over a skipped hour only if it would land in it, and has no run for it.
+   */
+  addHours(localMs: number, hours: number): number {
+    const { cron } = this;
+    let movedMs = localMs + hours * HOUR_MS;
+    const near = this.#changes(Math.min(localMs, movedMs) - DAY_MS, Math.max(localMs, movedMs) + DAY_MS);
+    const gaps = near.filter((change) => change.kind === 'missing' && isWholeHours(change));
+    for (const gap of hours < 0 ? gaps.reverse() : gaps) {
+      const { fromMs, untilMs } = gap;
+      const reaches = hours < 0 ? localMs >= untilMs && movedMs < untilMs : localMs < fromMs && movedMs >= fromMs;
+      const landsInGap = fromMs <= movedMs && movedMs < untilMs && !(cron && runsAt(cron, movedMs));
+      if (reaches && (landsInGap || (cron && isHourlyAround(cron, gap)))) movedMs += Math.sign(hours) * (untilMs - fromMs);
+    }
+    return movedMs;
+  }
+
+  /** The clock changes that touch these local times, in order. */
+  #changes(fromMs: number, untilMs: number): ClockChange[] {
+    const changes: ClockChange[] = [];
+    for (let year = new Date(fromMs - DAY_MS).getUTCFullYear(); year <= new Date(untilMs + DAY_MS).getUTCFullYear(); year++) {
+      if (!this.#changesByYear.has(year)) this.#changesByYear.set(year, clockChanges(this.timezone, { year, years: 1 }));
+      changes.push(...this.#changesByYear.get(year)!);
+    }
+    return changes.filter((change) => change.untilMs > fromMs && change.fromMs < untilMs);
+  }
+}

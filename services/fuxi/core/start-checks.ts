@@ -1,0 +1,79 @@
+/** What `feitian job` checks of a document and its schedule, for jobs that a Temporal client has started. */
+import type { Problem } from '../../base/problems.ts';
+import { localMsOf, timetableOf } from '../../base/timetable.ts';
+import { parseJob } from './document.ts';
+import { type Fields, isDated, mentionsDate, mentionsHour } from './job-dates.ts';
+import type { ScheduleFields } from './run-identity.ts';
+
+const YEAR_MS = 365 * 86_400_000;
+/** The clock of a client can be ahead of Temporal's. */
+const CLOCKS_APART_MS = 60_000;
+
+export const hasUnfilledDate = (document: unknown): boolean => !isDated(document) && mentionsDate(document);
+
+const needsDate = (document: Fields): boolean => mentionsDate(document) || ['after', 'due'].some((field) => document[field] !== undefined);
+
+/** Mistakes of a document that is started again and again. @param schedule undefined if it can't be read */
+export function scheduledProblems(document: Fields, schedule: ScheduleFields | undefined): Problem[] {
+  if (document.date !== undefined) return [{ path: 'date', message: 'would be the same in all runs of the schedule; remove it' }];
+  if (hasUnfilledDate(document)) {
+    const why = 'is missing, so {date} and {hour} would stay plain text in each run of the schedule';
+    return [
+      { path: 'timezone', message: `${why}; add it, such as "${schedule?.timezone ?? 'UTC'}". For the text itself, then write {{date}}` },
+    ];
+  }
+  const hasZone = schedule !== undefined || document.timezone !== undefined || document.schedule !== undefined;
+  if (hasZone || !needsDate(document)) return [];
+  return [{ path: 'timezone', message: 'is missing, and the schedule that has started this job is gone, so its date is unknown; add it' }];
+}
+
+/** With Temporal's older `cronSchedule`, a run is created when the one before ends, and is not told the time that it is for. */
+export const cronWorkflowProblems = (document: Fields): Problem[] =>
+  needsDate(document)
+    ? [{ path: '', message: 'uses its date, which is unknown in a workflow with a "cronSchedule"; start it with a Temporal Schedule' }]
+    : [];
+
+/** Whether a second run for a local time that comes twice would repeat the work of the first. A job that only keeps something fresh goes on. */
+export function runsOncePerDate(document: Fields): boolean {
+  const { cron } = timetableOf(document);
+  return mentionsHour(document) || (cron !== undefined && cron.hours.length < 24);
+}
+
+/** For a job that no schedule has started. */
+export const unscheduledNotes = (document: Fields): string[] => [
+  ...(hasUnfilledDate(document)
+    ? ['{date} and {hour} stay plain text here; to fill them in, add a "timezone" or a "date" to the document']
+    : []),
+  ...(document.schedule !== undefined && document.date === undefined
+    ? ['"schedule" has no effect here, and the job runs once; to run it by its schedule: feitian job apply FILE']
+    : []),
+];
+
+/** For a job of a schedule that `feitian job` has not made. */
+export function scheduleNotes(document: Fields, schedule: ScheduleFields, plannedMs: number): string[] {
+  const timetable = timetableOf(schedule);
+  const nowMs = localMsOf(timetable.dateAt(plannedMs));
+  const [skipped] = timetable.skippedDates(nowMs, nowMs + YEAR_MS);
+  const { timezone } = document;
+  const differs = timezone !== undefined && schedule.timezone !== undefined && timezone !== schedule.timezone;
+  return [
+    ...(differs ? [`its date is that of ${timezone}, as its document says, but its schedule has the time zone ${schedule.timezone}`] : []),
+    ...(skipped
+      ? [`its schedule will leave out the run of ${skipped}, a time that the clock skips; one from "feitian job apply" would not`]
+      : []),
+  ];
+}
+
+/** What would make each job of a backfill fail, or run for a period that has no data yet. */
+export function backfillProblems(job: Fields, dates: readonly string[], nowMs: number): Problem[] {
+  const parsed = parseJob({ ...job, date: dates[0] });
+  if (!parsed.ok) return parsed.problems.map(({ path, message }) => ({ path: path === '' ? 'job' : `job.${path}`, message }));
+  const now = timetableOf({ timezone: job.timezone }).dateAt(nowMs + CLOCKS_APART_MS);
+  const times = dates.map(localMsOf);
+  const future = times.findIndex((ms) => ms > localMsOf(now));
+  const twice = times.findIndex((ms, i) => times.indexOf(ms) < i);
+  return [
+    ...(future < 0 ? [] : [{ path: `dates[${future}]`, message: `is in the future: it is ${now}` }]),
+    ...(twice < 0 ? [] : [{ path: `dates[${twice}]`, message: 'is in the list twice' }]),
+  ];
+}

@@ -1,0 +1,98 @@
+/**
+ * Decides whether a job has succeeded for a span: a month, a day, an hour or a minute. The ledger has its runs by group, parameters and period.
+ *
+ *  1. Each period that its schedule has within the span needs a run.
+ *  2. Of the runs of a period, the one that ended last counts, however it was started.
+ *  3. While a run is under way or queued in a backfill, its output is about to change, so nothing counts.
+ *  4. This holds for each set of parameters with which it has run in the span.
+ */
+import { parseCron } from '../../base/cron.ts';
+import { dateOf, Timetable } from '../../base/timetable.ts';
+import type { LedgerRun } from '../jobs-contract.ts';
+
+type Parameters = Readonly<Record<string, string>>;
+
+export interface Question {
+  /** The beginning of a date. */
+  span: string;
+  /** Runs with other values of these do not count. */
+  parameters: Parameters;
+  /** The job's schedule today, for runs that have recorded none. */
+  schedule?: string | undefined;
+}
+
+/** Either a run that has succeeded, or what is in the way. */
+export type Answer = { run: Pick<LedgerRun, 'workflowId' | 'runId'> } | { why?: string };
+
+const MONTH = 'yyyy-MM'.length;
+const DAY = 'yyyy-MM-dd'.length;
+const EVERY_DAY = new Timetable('UTC', parseCron('@daily'));
+
+const hasEnded = ({ outcome }: LedgerRun): boolean => outcome !== 'running' && outcome !== 'queued';
+const agree = (a: Parameters, b: Parameters): boolean => Object.keys(a).every((name) => !Object.hasOwn(b, name) || a[name] === b[name]);
+
+/** @param all the runs of one job of one group whose date is on the days of the span */
+export function judgeSpan(all: readonly LedgerRun[], { span, parameters, schedule }: Question): Answer {
+  const runs = all.filter((run) => agree(run.parameters, parameters)).sort((a, b) => b.atMs - a.atMs);
+  const ended = runs.filter(hasEnded);
+  const periods = periodsOf(span, ended, ended.find((run) => run.schedule)?.schedule ?? schedule);
+  const counts = (run: LedgerRun): boolean => periods.wanted.has(periods.of(run.date));
+  const isOver = ({ outcome, workflowId, atMs }: LedgerRun): boolean =>
+    outcome === 'queued' && ended.some((run) => run.workflowId === workflowId && run.atMs >= atMs);
+  const open = runs.find((run) => !hasEnded(run) && (counts(run) || run.date.startsWith(span)) && !isOver(run));
+  if (open) return { why: `${open.workflowId} has not ended` };
+
+  const counted = ended.filter(counts);
+  const sets = new Map(counted.map((run) => [JSON.stringify(Object.entries(run.parameters).sort()), run.parameters]));
+  let last: LedgerRun | undefined;
+  for (const values of sets.values()) {
+    const byPeriod = new Map<string, LedgerRun[]>([...periods.wanted].map((period) => [period, []]));
+    for (const run of counted) if (agree(run.parameters, values)) byPeriod.get(periods.of(run.date))!.push(run);
+    const missing = [...byPeriod].filter(([, ofPeriod]) => ofPeriod.length === 0).map(([period]) => period);
+    if (missing.length > 0) return { why: describeMissing(missing, byPeriod.size, values) };
+    for (const ofPeriod of byPeriod.values()) {
+      last = periods.isScheduled ? ofPeriod[0]! : latestOf(ofPeriod);
+      if (last.outcome !== 'done') return { why: `${last.workflowId} ${last.outcome === 'failed' ? 'has failed' : 'was cancelled'}` };
+    }
+  }
+  return last ? { run: { workflowId: last.workflowId, runId: last.runId } } : {};
+}
+
+interface Periods {
+  wanted: ReadonlySet<string>;
+  of(date: string): string;
+  isScheduled: boolean;
+}
+
+/** Without a scheduled time in it, the span is one period. But a job without a schedule that has run for several days of a month is taken for a daily one. */
+function periodsOf(span: string, ended: readonly LedgerRun[], schedule: string | undefined): Periods {
+  if (schedule !== undefined) {
+    const cron = parseCron(schedule);
+    const timetable = new Timetable(cron.timeZone, cron);
+    const of = (date: string): string => timetable.periodOf(date);
+    const wanted = new Set(datesIn(span, timetable).map(of));
+    if (wanted.size > 0) return { wanted, of, isScheduled: true };
+  }
+  const days = new Set(ended.filter(({ isDated }) => isDated).map(({ date }) => date.slice(0, DAY)));
+  const isDaily = schedule === undefined && span.length === MONTH && days.size > 1;
+  const of = (date: string): string => date.slice(0, isDaily ? DAY : span.length);
+  return { wanted: new Set(isDaily ? datesIn(span, EVERY_DAY).map(of) : [span]), of, isScheduled: false };
+}
+
+function datesIn(span: string, timetable: Timetable): string[] {
+  const [year, month] = span.split('-').map(Number);
+  const [first, last] = span.length === MONTH ? [`${span}-01`, dateOf(Date.UTC(year!, month!, 0))] : [span, span];
+  return timetable.dates(first.slice(0, DAY), last.slice(0, DAY)).filter((date) => date.startsWith(span));
+}
+
+/** Runs for different times of a day may have different outputs, so the latest time counts, or a newer run for the whole day. @param runs the newest first */
+function latestOf(runs: readonly LedgerRun[]): LedgerRun {
+  const latest = runs.reduce((date, run) => (run.date > date ? run.date : date), '');
+  return runs.find(({ date, period = date }) => latest.startsWith(period) || date === latest)!;
+}
+
+function describeMissing(missing: readonly string[], periods: number, values: Parameters): string {
+  const pairs = Object.entries(values).map((pair) => ` ${pair.join('=')}`);
+  const others = missing.length > 1 ? ` and ${missing.length - 1} more of its ${periods} periods` : '';
+  return `it has no run${pairs.length > 0 ? ` with${pairs.join('')}` : ''} for ${missing[0]}${others}`;
+}

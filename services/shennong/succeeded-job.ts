@@ -1,0 +1,36 @@
+/** Gathers the ledger of a job from the records in Postgres and from what only Temporal knows. */
+import type { z } from 'zod';
+import type { Database } from '../base/database.ts';
+import { type Answer, judgeSpan } from './core/ledger.ts';
+import { endedRuns, hasRunIn } from './job-records.ts';
+import type { earlierJobSchema, JobRunsPort } from './jobs-contract.ts';
+
+export interface Ledger {
+  db: Database;
+  jobRuns: JobRunsPort;
+  /** Records the runs that Temporal has ended by now. */
+  recordEnds(): Promise<void>;
+}
+
+export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request: z.output<typeof earlierJobSchema>): Promise<Answer> {
+  const { name, date: span, parameters, ownGroup } = request;
+  const days = span.slice(0, 'yyyy-MM-dd'.length);
+  // Most questions are asked before the first run has ended, and need no Temporal.
+  if ((await endedRuns(db, name, days)).length === 0) return {};
+  // In this order, a run that starts or ends meanwhile is in one of the lists.
+  const scheduled = await jobRuns.scheduleOf(name);
+  const unrecorded = [...(scheduled?.queued ?? []), ...(await jobRuns.unrecordedRuns(name))];
+  await recordEnds();
+  const all = [...(await endedRuns(db, name, days)), ...unrecorded.filter(({ date }) => date.startsWith(days))];
+
+  // A cluster has one schedule for each name, so that is the job of a group that has none of its own.
+  const isOwn = async (group: string): Promise<boolean> =>
+    unrecorded.some(({ quotaGroup }) => quotaGroup === group) || (await hasRunIn(db, name, group));
+  const group = request.group ?? (ownGroup === undefined || !scheduled || (await isOwn(ownGroup)) ? ownGroup : scheduled.quotaGroup);
+  const runs = all.filter(({ quotaGroup }) => group === undefined || quotaGroup === group);
+  const other = all[0]?.quotaGroup;
+  if (runs.length === 0 && other !== undefined)
+    return { why: `it has no run in the group ${group}; if the job of the group ${other} is meant, write ${other}/${name}` };
+  const schedule = group === undefined || scheduled?.quotaGroup === group ? scheduled?.schedule : undefined;
+  return judgeSpan(runs, { span, parameters, schedule });
+}

@@ -1,0 +1,79 @@
+/** Before a job reads its document, it finds its date. That depends on what has started it: a person, or a schedule of Feitian or of a Temporal client. */
+import { defineSearchAttributeKey } from '@temporalio/common';
+import { patched, upsertMemo, workflowInfo } from '@temporalio/workflow';
+import type { Problem } from '../../services/base/problems.ts';
+import { timetableOf } from '../../services/base/timetable.ts';
+import { type Fields, withDate } from '../../services/fuxi/core/job-dates.ts';
+import { identityOf, SCHEDULE_MEMO, withScheduleFields } from '../../services/fuxi/core/run-identity.ts';
+import {
+  cronWorkflowProblems,
+  runsOncePerDate,
+  scheduledProblems,
+  scheduleNotes,
+  unscheduledNotes,
+} from '../../services/fuxi/core/start-checks.ts';
+import { plannedStartMs, runStart } from './job-times.ts';
+import { runStep } from './short-steps.ts';
+
+const SCHEDULED_BY = defineSearchAttributeKey('TemporalScheduledById', 'KEYWORD');
+
+const READING = { startToCloseTimeout: '30 seconds', retry: { initialInterval: '1 second', maximumInterval: '15 seconds' } } as const;
+
+export interface JobStart {
+  /** With its date, if it needs one. */
+  document: unknown;
+  problems: Problem[];
+  notes: string[];
+  /** The id of the run that its schedule has started for the same local time, before the clocks went back. */
+  repeats?: string;
+}
+
+/** @param isRestart the job has started again by itself, with the document that this gave it */
+export async function startOf(given: unknown, isRestart: boolean): Promise<JobStart> {
+  const isReadable = typeof given === 'object' && given !== null;
+  const found = isReadable && !isRestart ? await checkStart(given as Fields) : {};
+  return { problems: [], notes: [], ...found, document: withDate(withScheduleFields(given, workflowInfo().memo), plannedStartMs()) };
+}
+
+async function checkStart(document: Fields): Promise<Partial<JobStart>> {
+  const { typedSearchAttributes, cronSchedule, memo } = workflowInfo();
+  const scheduleId = typedSearchAttributes.get(SCHEDULED_BY);
+  // Only `feitian job` sets this, and it has given its warnings.
+  const isOfClient = memo?.source === undefined;
+  if (scheduleId === undefined) {
+    const problems = cronSchedule ? cronWorkflowProblems(document) : [];
+    if (problems.length > 0 && patched('reads-its-schedule')) return { problems };
+    return isOfClient ? { notes: unscheduledNotes(document) } : {};
+  }
+  if (!patched('reads-its-schedule')) return {};
+  const { problems = [], notes = [] } = isOfClient || document.schedule === undefined ? await readSchedule(scheduleId, document) : {};
+  const repeats = problems.length === 0 ? await earlierTwin(document) : undefined;
+  return { problems, notes, ...(repeats ? { repeats } : {}) };
+}
+
+async function readSchedule(scheduleId: string, document: Fields): Promise<Partial<JobStart>> {
+  const { quotaGroup } = identityOf(document, runStart());
+  const request = { scheduleId, quotaGroup, timezone: typeof document.timezone === 'string' ? document.timezone : undefined };
+  const { fields, isUntold } = await runStep(true, READING, (steps) =>
+    steps.readSchedule.executeWithOptions({ summary: 'read the time zone and the times of the schedule' }, [request]),
+  );
+  if (fields) upsertMemo({ [SCHEDULE_MEMO]: fields });
+  const untold = isUntold ? ['nobody is told if this job fails; see: feitian job notify --help'] : [];
+  return {
+    problems: scheduledProblems(document, fields),
+    notes: [...(fields ? scheduleNotes(document, fields, plannedStartMs()) : []), ...untold],
+  };
+}
+
+/** Temporal may start a run at both instants that have one local time, or only at the second. It ends the id of each with its instant. */
+async function earlierTwin(document: Fields): Promise<string | undefined> {
+  const { workflowId, memo } = workflowInfo();
+  const fields = { ...(memo?.[SCHEDULE_MEMO] as Fields | undefined), ...document };
+  const firstMs = timetableOf(fields).firstShownMs(plannedStartMs());
+  const suffixOf = (ms: number): string => new Date(ms).toISOString().replace('.000Z', 'Z');
+  const suffix = suffixOf(plannedStartMs());
+  if (firstMs === undefined || !workflowId.endsWith(suffix) || !runsOncePerDate(fields)) return undefined;
+  const twin = workflowId.slice(0, -suffix.length) + suffixOf(firstMs);
+  const summary = 'look for a run for the same local time';
+  return (await runStep(true, READING, (steps) => steps.hasStarted.executeWithOptions({ summary }, [twin]))) ? twin : undefined;
+}
