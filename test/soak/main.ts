@@ -19,6 +19,7 @@ const SOAKS: Record<
   queries: () => import('./queries.ts'),
   rds: () => import('./rds.ts'),
   'rds-moves': () => import('./rds-moves.ts'),
+  'time-zones': () => import('./time-zones.ts'),
 };
 
 const USAGE = `usage: npm run soak -- <name> [--minutes N] [--seed S]\n  names: ${Object.keys(SOAKS).join(', ')}`;
