@@ -28,8 +28,11 @@ export const replace = (first: Token, last: Token, name: string): Edit => ({ sta
 
 /** The place of the bracket that closes the one at `open`. */
 export function closing(tokens: readonly Token[], open: number): number {
-  let depth = 0;
-  return tokens.findIndex((token, i) => i >= open && (depth += Number(is(token, '(')) - Number(is(token, ')'))) === 0);
+  for (let at = open, depth = 0; at < tokens.length; at++) {
+    depth += Number(is(tokens[at], '(')) - Number(is(tokens[at], ')'));
+    if (depth === 0) return at;
+  }
+  return -1;
 }
 
 /**

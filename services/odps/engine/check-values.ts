@@ -64,7 +64,10 @@ const isKept = (from: string, to: string): boolean => from === to || to === 'VAR
 function changes(value: string, from: string, to: string): string {
   if (from === 'VARCHAR') return `${value} is not null and (try_cast(${value} as ${to}) is null or ${textChanges(value, to)})`;
   if (from === 'VARCHAR[]' && to.endsWith('[]')) return itemChanges(value, to);
-  return `cast(try_cast(${value} as ${to}) as ${from}) is distinct from ${value}`;
+  const differs = (stored: string): string => `cast(${stored} as ${from}) is distinct from ${value}`;
+  const cast = `try_cast(${value} as ${to})`;
+  // The double 0.1 is no float, but the float is read back as 0.1.
+  return from === 'DOUBLE' && to === 'FLOAT' ? `${differs(cast)} and ${differs(`${cast}::varchar`)}` : differs(cast);
 }
 
 const itemChanges = (texts: string, to: string): string =>
@@ -81,9 +84,11 @@ function textChanges(text: string, to: string): string {
   }
   const [isExact, scale = '0'] = /^(?:U?\w*INT|U?INTEGER|DECIMAL\(\d+,(\d+)\))$/.exec(to) ?? [];
   if (isExact) return `${decimalsOf(text)} > ${scale} or ${matches('^\\s*[-+]?0[0-9]')}`;
-  // DuckDB ignores whatever follows a date, also the `BC` of Postgres.
-  if (to === 'DATE') return `try_cast(${cast} as timestamp) is distinct from try_cast(${text} as timestamp)`;
-  if (/^TIME(STAMP)?(_MS| WITH TIME ZONE)?$/.test(to)) return matches(`:[0-9]+\\.[0-9]{${to.endsWith('_MS') ? 3 : 6}}0*[1-9]`);
+  // DuckDB takes 01/02/03 for a date of the year 1. It also ignores whatever follows a date, such as the `BC` of Postgres.
+  const hasShortYear = matches('^\\s*[0-9]{1,2}[-/]');
+  if (to === 'DATE') return `${hasShortYear} or try_cast(${cast} as timestamp) is distinct from try_cast(${text} as timestamp)`;
+  if (/^TIME(STAMP)?(_MS| WITH TIME ZONE)?$/.test(to))
+    return `${hasShortYear} or ${matches(`:[0-9]+\\.[0-9]{${to.endsWith('_MS') ? 3 : 6}}0*[1-9]`)}`;
   // DuckDB would read only the first pair of digits as a byte, and the others as letters.
   return to === 'BLOB' ? matches('^\\\\x([0-9a-f]{2}){2,}$') : 'false';
 }

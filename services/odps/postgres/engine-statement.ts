@@ -73,7 +73,9 @@ async function prepareTyped(session: Pick<SqlSession, 'prepare'>, text: Statemen
 function givenType({ types, tokens }: StatementText, i: number, expected: DuckDBType): PostgresType | undefined {
   const type = typeByOid(types[i] ?? 0) ?? castType(tokens, i + 1);
   // A column of text gets a numeric with the digits that it was sent with.
-  return type?.name === 'numeric' && String(expected) === 'VARCHAR' && tokens[0]!.value === 'insert' ? { ...type, category: 'S' } : type;
+  return type?.name === 'numeric' && String(expected) === 'VARCHAR' && ['insert', 'update'].includes(tokens[0]!.value)
+    ? { ...type, category: 'S' }
+    : type;
 }
 
 const isPlanned = (parameters: readonly (Parameter | undefined)[]): parameters is Parameter[] =>

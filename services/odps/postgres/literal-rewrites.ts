@@ -47,9 +47,17 @@ export function untypedLiterals(tokens: readonly Token[], casts: readonly Cast[]
   const typed = new Set(casts.filter((cast) => hasLiteral(tokens, cast)).map(({ operand }) => operand[0]));
   // The engine itself reads the numbers of `insert … values` exactly, and there can be very many.
   const hasRows = is(tokens[0], 'insert') && !tokens.some((token) => is(token, 'select'));
-  return tokens.filter(({ kind, value }, at) =>
-    kind === 'string' ? !typed.has(at) && SPECIAL.test(value) : kind === 'number' && !hasRows && LONG_NUMBER.test(value),
-  );
+  return tokens.flatMap((token, at) => {
+    if (token.kind === 'string') return !typed.has(at) && SPECIAL.test(token.value) ? [token] : [];
+    return token.kind === 'number' && !hasRows && LONG_NUMBER.test(token.value) ? [withSign(tokens, at)] : [];
+  });
+}
+
+/** The engine infers no type for `-$1`, so the sign must be a part of the literal. */
+function withSign(tokens: readonly Token[], at: number): Token {
+  const number = tokens[at]!;
+  const isNegative = is(tokens[at - 1], '-') && ['=', '<', '>', '(', ',', 'between', 'and'].some((each) => is(tokens[at - 2], each));
+  return isNegative ? { ...number, value: `-${number.value}`, start: tokens[at - 1]!.start } : number;
 }
 
 /** @param type what the engine expects in the place of the literal, if it could tell */

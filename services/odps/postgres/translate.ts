@@ -21,16 +21,15 @@ export async function translate(session: Pick<SqlSession, 'prepare'>, text: Stat
   const casts = findCasts(tokens);
   const written = [...typeRewrites(original, tokens, casts), ...castLiteralRewrites(tokens, casts)].filter(isFree);
   const edits = [...text.edits, ...written.flatMap((rewrite) => rewrite.edits)];
-  const literals = takesParameters(tokens)
-    ? untypedLiterals(tokens, casts).filter((token) => !edits.some((edit) => overlap(edit, token)))
-    : [];
+  const replacedEnds = new Set(edits.flatMap(({ start, end }) => (start < end ? [end] : [])));
+  const literals = takesParameters(tokens) ? untypedLiterals(tokens, casts).filter(({ end }) => !replacedEnds.has(end)) : [];
   const types = literals.length > 0 ? await inferTypes(session, { ...text, edits }, literals) : [];
   const inferred = literals.flatMap((literal, i) => untypedLiteralRewrites(literal, types[i]));
   const notes = [...written, ...inferred].flatMap(({ note }) => note ?? []);
   return { edits: [...edits, ...inferred.flatMap((rewrite) => rewrite.edits)], notes: [...new Set(notes)] };
 }
 
-const overlap = (a: Pick<Edit, 'start' | 'end'>, b: Pick<Edit, 'start' | 'end'>): boolean => a.start < b.end && b.start < a.end;
+const overlap = (a: Edit, b: Edit): boolean => a.start < b.end && b.start < a.end;
 
 /** The texts in comments and functions are no values. */
 const takesParameters = (tokens: readonly Token[]): boolean =>

@@ -27,10 +27,9 @@ const ADVICE = 'For other limits, write numeric(precision, scale) or double prec
 const COLUMN_NOTE = `numeric without a precision is numeric(38, ${FACTOR_SCALE}) here, so values with more decimals are refused. ${ADVICE}`;
 const castNote = (scale: number): string => `a cast to numeric without a precision rounds to ${scale} decimals here. ${ADVICE}`;
 
-/** The rest of `list_transform([operand`. The lambda makes sure that the operand is computed once. */
-const AS_BYTES = String.raw`], lambda v: case when typeof(v) <> 'VARCHAR' then v::blob
+const AS_BYTES = String.raw`lambda v: case when typeof(v) <> 'VARCHAR' then v::blob
   when regexp_full_match(v::varchar, '\\x([0-9a-fA-F]{2})*') then unhex(substr(v::varchar, 3))
-  when not contains(v::varchar, '\') then encode(v::varchar) else v::blob end)[1]`;
+  when not contains(v::varchar, '\') then encode(v::varchar) else v::blob end`;
 
 export function typeRewrites(original: string, tokens: readonly Token[], casts: readonly Cast[]): Rewrite[] {
   const defined = definedTypes(original, tokens).map((type) => renamed(tokens, type, FACTOR_SCALE, COLUMN_NOTE));
@@ -41,7 +40,7 @@ function castRewrite(tokens: readonly Token[], cast: Cast): Rewrite {
   const [first, last] = cast.type;
   const name = first === last ? tokens[first]!.value : '';
   if (NUMERIC_NAMES.includes(name)) return numericCast(tokens, cast);
-  if (name === 'bytea') return bytesCast(tokens, cast);
+  if (is(tokens[first], 'bytea') && last - first <= 2) return bytesCast(tokens, cast);
   return renamed(tokens, cast.type, CAST_SCALE, castNote(CAST_SCALE));
 }
 
@@ -90,13 +89,16 @@ function isRoundedAnyway(tokens: readonly Token[], [first, last]: Span): boolean
   return is(comma, ')') || (is(comma, ',') && Number(decimals?.value) <= CAST_SCALE && is(end, ')'));
 }
 
-/** For computed values. Literals and parameters are converted before the engine sees them. */
-function bytesCast(tokens: readonly Token[], { whole, operand }: Cast): Rewrite {
+/** For computed values and arrays of them. Literals and parameters are converted before the engine sees them. */
+function bytesCast(tokens: readonly Token[], { whole, operand, type }: Cast): Rewrite {
   const [first, last] = [tokens[operand[0]]!, tokens[operand[1]]!];
   if (first === last && (first.kind === 'string' || first.kind === 'parameter' || is(first, 'null'))) return { edits: [] };
-  const tail = whole[0] < operand[0] && is(tokens[whole[0]], 'try_cast') ? AS_BYTES.replaceAll('v::blob', 'try_cast(v as blob)') : AS_BYTES;
-  const head = { start: tokens[whole[0]]!.start, end: first.start, text: 'list_transform([' };
-  return { edits: [head, replace(tokens[operand[1] + 1]!, tokens[whole[1]]!, tail)] };
+  const isTried = whole[0] < operand[0] && is(tokens[whole[0]], 'try_cast');
+  const lambda = isTried ? AS_BYTES.replaceAll('v::blob', 'try_cast(v as blob)') : AS_BYTES;
+  // A single value goes through a list too, so that it is computed only once.
+  const [head, tail] = is(tokens[type[1]], ']') ? ['', `, ${lambda})`] : ['[', `], ${lambda})[1]`];
+  const start = { start: tokens[whole[0]]!.start, end: first.start, text: `list_transform(${head}` };
+  return { edits: [start, replace(tokens[operand[1] + 1]!, tokens[whole[1]]!, tail)] };
 }
 
 /** The types of new columns and functions. */

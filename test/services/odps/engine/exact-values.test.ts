@@ -67,6 +67,7 @@ test('times, lists and structs are converted one by one', async () => {
 test.each([
   ['date', "('2026-01-01'), (timestamp '2026-01-01 10:30')"],
   ['date', "('0044-03-15 BC')"],
+  ['timestamp', "('01/02/03')"],
   ['timestamp', "('2026-01-01 10:30:00.1234567')"],
   ['decimal(38, 2)', '(12345678901234567890.001)'],
   ['real', '(1e39)'],

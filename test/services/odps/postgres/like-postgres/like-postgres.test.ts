@@ -5,7 +5,7 @@ import { messageOf } from '../../../../../services/base/errors.ts';
 import { seededRandom } from '../../../../../services/base/random.ts';
 import { firstDifference, type Servers, startServers } from './compare.ts';
 import { DRIVERS, type Driver, openDriver, type Step } from './drivers.ts';
-import { valueSteps } from './random-steps.ts';
+import { transactionSteps, valueSteps } from './random-steps.ts';
 
 let servers: Servers;
 let node: Driver;
@@ -22,7 +22,10 @@ const stepsOf = (statements: readonly string[]): Step[] => statements.map((sql) 
 
 /** `npm run soak -- like-postgres` tries further seeds. */
 describe.for(DRIVERS)('through %s, a real Postgres has the same outcomes', (name) => {
-  test.for([['values', valueSteps, 2]] as const)('for random %s', { timeout: 300_000 }, async ([kind, generate, size], { skip }) => {
+  test.for([
+    ['values', valueSteps, 2],
+    ['transactions', transactionSteps, 50],
+  ] as const)('for random %s', { timeout: 300_000 }, async ([kind, generate, size], { skip }) => {
     const driver = await openDriver(name).catch((error) => skip(`no packages for Python: ${messageOf(error)}`));
     onTestFinished(() => driver.close());
     const steps = generate(seededRandom(DRIVERS.indexOf(name)), `${kind}_${name}`, size);
@@ -40,6 +43,8 @@ test.each<[string, string[]]>([
       'insert into f (d, e, list) values (0.00049, 1234567.89, array[1234567.89])',
       "create view fv as select *, cast('1234567.89' as float) as g, '-0'::float as zero from f",
       'select * from fv order by d',
+      'update f set c = 0.3::float',
+      'select c from f',
     ],
   ],
   [
@@ -59,6 +64,15 @@ test.each<[string, string[]]>([
       String.raw`update b set v = v || '\x2121'::bytea where v in ('\x6869', '\x0102') and t = '\x6869'`,
       String.raw`create view bv as select t from b where v = '\x00ff'`,
       String.raw`select v, t, t::bytea, cast(lower(t) as bytea), v::bytea, coalesce(v, '\x0102'), (select * from bv) from b order by v`,
+      String.raw`select array['\x6869', t]::bytea[], array[]::bytea[] from b order by v`,
+    ],
+  ],
+  [
+    'doubles with 17 digits',
+    [
+      'create table d (x float)',
+      'insert into d values (0.9477797415459599), (-0.9477797415459599)',
+      'select x = 0.9477797415459599, x = -0.9477797415459599, x in (1, 0.9477797415459599) from d order by x',
     ],
   ],
   ['dates before the first year', ["select '0044-03-15 BC'::date < date '0001-01-01', timestamp '0044-03-15 10:00:00 BC'"]],
@@ -107,6 +121,9 @@ test.each<[string, string[]]>([
   ['`varchar(n)`', ['create table u3 (v varchar(2))', "insert into u3 values ('abc')"]],
   ['`avg`', ['select avg(1.5)']],
   ['cast to text', ["select 'hi'::bytea::text"]],
+  ['`like`', [String.raw`select 'a%' like 'a\%'`]],
+  ["`'P1DT2H'`", ["select 'P1DT2H'::interval"]],
+  ['`timetz`', ['create table u6 (v timetz)', "insert into u6 values ('10:00:00+02')", 'select v from u6']],
   ['`create table … as`', ['create table u5 as select 1 as a']],
   ['`jsonb`', ["select '1'::jsonb"]],
   ['`timestamptz(3)`', ["select '2026-01-01'::timestamptz(3)"]],

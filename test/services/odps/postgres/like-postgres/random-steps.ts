@@ -23,6 +23,8 @@ export function* valueSteps(random: Random, table: string, rounds: number): Gene
       );
     };
     const first = 10 * round;
+    const isInTransaction = random.int(2) === 0;
+    if (isInTransaction) yield step(client, 'begin');
     yield written(
       (spelled) => `insert into ${table} values ${rows.map((row, i) => `(${first + i}, ${row.map(spelled).join(', ')})`).join(', ')}`,
     );
@@ -37,6 +39,7 @@ export function* valueSteps(random: Random, table: string, rounds: number): Gene
       (spelled) =>
         `update ${table} set ${['id = id', ...changed.map(({ name, value }) => `${name} = ${spelled(value)}`)].join(', ')} where id = ${random.int(round + 1) * 10}`,
     );
+    if (isInTransaction) yield step(client, 'commit');
     const wrong = pick(random, Object.keys(INVALID));
     const invalid = `(id, c${TYPES.indexOf(wrong)}) values (-1, null), (-2, '${pick(random, INVALID[wrong]!)}')`;
     yield step(
@@ -92,7 +95,17 @@ export function* transactionSteps(random: Random, prefix: string, count: number)
     } else yield step(client, `select * from ${table} order by id, n`);
   }
   for (const client of [0, 1]) yield step(client, 'commit');
+  yield* conflict(random.int(2), pick(random, shared));
   for (const table of [...shared, `${prefix}_own0`, `${prefix}_own1`]) yield step(0, `select * from ${table} order by 1, 2`);
+}
+
+/** The transaction loses against a change after its snapshot. Its last statement and its commit are one step, because either may report that. */
+function* conflict(client: number, table: string): Generator<Step> {
+  yield step(client, `insert into ${table} values (9, 0)`);
+  yield step(client, `begin isolation level repeatable read; select count(*) from ${table}`);
+  yield step(1 - client, `update ${table} set n = n + 1 where id = 9`);
+  yield step(client, `update ${table} set n = n + 10 where id = 9; commit`);
+  yield step(client, 'rollback');
 }
 
 function rowChange(random: Random, client: number, table: string, shared: readonly string[]): Step {

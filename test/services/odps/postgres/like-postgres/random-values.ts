@@ -35,7 +35,7 @@ const integer: Generate = (random) => scalar('integer', 'integer', whole(random,
 const bigint: Generate = (random) =>
   scalar('bigint', 'integer', pick(random, [whole(random, 18), '9007199254740993', '-9223372036854775807']));
 const double: Generate = (random) =>
-  scalar('float', 'float', String((random.next() + random.next() / 2 ** 32) * 10 ** (random.int(30) - 15)));
+  scalar('float', 'float', String((random.next() - 0.5 + random.next() / 2 ** 32) * 10 ** (random.int(30) - 15)));
 const decimal =
   (wholeMax: number, decimalsMax: number): Generate =>
   (random) =>
