@@ -16,17 +16,21 @@ const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?$/i;
 const PARAMETER = /^\$(\d+)$/;
 
 const isReadFromText = (type: string): boolean => NUMBER_TYPE.test(type) || TEXT_TYPE.test(type);
+const isScalarList = (type: string): boolean => type.endsWith('[]') && isReadFromText(type.slice(0, -2));
 
 export function valuesQuery(sql: string, rows: readonly (readonly Part[])[], columns: readonly TableColumn[]): ComposedSql {
   const isTextOrNull = (value: Part | undefined): boolean => !value || TEXT_OR_NULL.test(sql.slice(value.start, value.end));
-  const canDiffer = columns.map((_, place) => rows.length > 1 && !rows.every((row) => isTextOrNull(row[place])));
+  const isTyped = columns.map((_, place) => !rows.every((row) => isTextOrNull(row[place])));
   const query = new ComposedSql(sql).add('values ');
   for (const [i, row] of rows.entries()) {
     for (const [place, value] of row.entries()) {
       const [column, written] = [columns[place], sql.slice(value.start, value.end)];
       query.add(place > 0 ? ', ' : i > 0 ? ', (' : '(');
       if (column && isReadFromText(column.type)) query.add(...asText(value, written, column));
-      else query.add(...(column && canDiffer[place] ? asOneType(value, written, column) : [value]));
+      else
+        query.add(
+          ...(column && isTyped[place] && (rows.length > 1 || isScalarList(column.type)) ? asOneType(value, written, column) : [value]),
+        );
     }
     query.add(')');
   }
@@ -41,7 +45,7 @@ function asText(value: Part, written: string, column: TableColumn): Pieces {
 /** For bytes, JSON and nested values, whose text does not tell whether they fit. */
 function asOneType(value: Part, written: string, column: TableColumn): Pieces {
   const { type } = column;
-  if (type.endsWith('[]') && isReadFromText(type.slice(0, -2))) return ['(', value, ')::varchar[]'];
+  if (isScalarList(type)) return ['(', value, ')::varchar[]'];
   const hasOwnType = !TEXT_OR_NULL.test(written) && !PARAMETER.test(written);
   return hasOwnType && type !== 'BLOB' && type !== 'JSON' ? checkedCast(value, column) : ['cast(', value, ` as ${type})`];
 }

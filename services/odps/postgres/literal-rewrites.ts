@@ -7,6 +7,7 @@ import { quoted } from '../../fuxi/client.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import type { Cast } from './casts.ts';
+import { asDouble, isLongNumber } from './double-rewrites.ts';
 import { parameterText } from './parameter-text.ts';
 import { isOpen } from './parameters.ts';
 import { type PostgresType, postgresType, postgresTypeOf } from './postgres-types.ts';
@@ -17,8 +18,6 @@ const HEX_BYTES = /^\\x[\da-f\s]*$/i;
 const DUCKDB_BYTES = /^\\x.*\\x/s;
 /** Bytes, an array that is no JSON object, a date before the first year, and an interval with both signs. */
 const SPECIAL = /^\\x|\\\\|\\[0-3][0-7]{2}|^\s*\{(?!\s*"[^"]*"\s*:)|^\d.* BC$|^-\d+ \w+ .*\+\d/;
-/** DuckDB reads such a number as a decimal, and its cast to a double can miss the nearest one. */
-const LONG_NUMBER = /^(?=[\d.]{17})\d*\.\d+$/;
 
 const TYPES: Readonly<Record<string, string>> = {
   bytea: 'bytea',
@@ -49,7 +48,7 @@ export function untypedLiterals(tokens: readonly Token[], casts: readonly Cast[]
   const hasRows = is(tokens[0], 'insert') && !tokens.some((token) => is(token, 'select'));
   return tokens.flatMap((token, at) => {
     if (token.kind === 'string') return !typed.has(at) && SPECIAL.test(token.value) ? [token] : [];
-    return token.kind === 'number' && !hasRows && LONG_NUMBER.test(token.value) ? [withSign(tokens, at)] : [];
+    return !hasRows && isLongNumber(token) ? [withSign(tokens, at)] : [];
   });
 }
 
@@ -62,8 +61,8 @@ function withSign(tokens: readonly Token[], at: number): Token {
 
 /** @param type what the engine expects in the place of the literal, if it could tell */
 export function untypedLiteralRewrites(literal: Token, type: DuckDBType | undefined): Rewrite[] {
-  const { kind, value, start, end } = literal;
-  if (kind === 'number') return type?.typeId === Id.DOUBLE ? [{ edits: [{ start, end, text: `('${value}'::double)` }] }] : [];
+  const { kind, value } = literal;
+  if (kind === 'number') return type?.typeId === Id.DOUBLE ? [asDouble(literal)] : [];
   if (type && !isOpen(type)) return rewriteAs(literal, postgresTypeOf(type), type.typeId === Id.BLOB ? '::blob' : '');
   return HEX_BYTES.test(value)
     ? [{ edits: [], note: "a literal that begins with \\x is not read as bytea here. For bytes, write '\\x…'::bytea" }]

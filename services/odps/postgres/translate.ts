@@ -4,6 +4,7 @@ import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import type { SqlSession } from '../session-contract.ts';
 import { findCasts } from './casts.ts';
+import { doubleRewrites } from './double-rewrites.ts';
 import type { StatementText } from './engine-statement.ts';
 import { castLiteralRewrites, untypedLiteralRewrites, untypedLiterals } from './literal-rewrites.ts';
 import { type Rewrite, typeRewrites } from './type-rewrites.ts';
@@ -19,7 +20,11 @@ export async function translate(session: Pick<SqlSession, 'prepare'>, text: Stat
   const { original, tokens } = text;
   const isFree = ({ edits }: Rewrite): boolean => !edits.some((edit) => text.edits.some((given) => overlap(edit, given)));
   const casts = findCasts(tokens);
-  const written = [...typeRewrites(original, tokens, casts), ...castLiteralRewrites(tokens, casts)].filter(isFree);
+  const written = [
+    ...typeRewrites(original, tokens, casts),
+    ...castLiteralRewrites(tokens, casts),
+    ...doubleRewrites(tokens, casts),
+  ].filter(isFree);
   const edits = [...text.edits, ...written.flatMap((rewrite) => rewrite.edits)];
   const replacedEnds = new Set(edits.flatMap(({ start, end }) => (start < end ? [end] : [])));
   const literals = takesParameters(tokens) ? untypedLiterals(tokens, casts).filter(({ end }) => !replacedEnds.has(end)) : [];

@@ -70,9 +70,11 @@ test.each<[string, string[]]>([
   [
     'doubles with 17 digits',
     [
-      'create table d (x float)',
-      'insert into d values (0.9477797415459599), (-0.9477797415459599)',
-      'select x = 0.9477797415459599, x = -0.9477797415459599, x in (1, 0.9477797415459599) from d order by x',
+      'create table d (x float, list float[])',
+      'insert into d values (0.9477797415459599::float, array[0.9477797415459599, 1e-9])',
+      'insert into d values (1, array[-0.9477797415459599])',
+      'insert into d (x) values (0.9477797415459599), (-0.9477797415459599)',
+      'select *, x = 0.9477797415459599, x = -0.9477797415459599, x in (1, 0.9477797415459599) from d order by x, list',
     ],
   ],
   ['dates before the first year', ["select '0044-03-15 BC'::date < date '0001-01-01', timestamp '0044-03-15 10:00:00 BC'"]],
