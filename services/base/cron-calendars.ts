@@ -62,8 +62,9 @@ const DAY_MS = 24 * HOUR_MS;
 /** `year`: the present one. */
 export function cronCalendars(cron: Cron, year: number): CronCalendars {
   const changes = clockChanges(cron.timeZone, { year, years: YEARS });
-  const changing = cron.hours.length === 24 ? [] : changes.filter((change) => timesWithin(cron, change).length > 0);
-  return hourlyInUtc(cron, changes) ?? inTimeZone(cron, changes, changing, changing);
+  const changing = cron.hours.length === 24 ? [] : changes.filter((change) => runsInOrBefore(cron, change));
+  const late = changing.filter((change) => timesWithin(cron, change).length > 0);
+  return hourlyInUtc(cron, changes) ?? inTimeZone(cron, changes, changing, late);
 }
 
 /** The same for a schedule whose times stand for periods of data, so that none of them may be merged with another (cron-changes.ts). */
@@ -71,7 +72,7 @@ export function periodCalendars(cron: Cron, year: number): CronCalendars & { int
   const changes = clockChanges(cron.timeZone, { year, years: YEARS });
   const inUtc = changes.every(isWholeHours) && hourlyInUtc(cron, changes);
   if (inUtc) return inUtc;
-  const changing = changes.filter((change) => timesWithin(cron, unreliableTimes(change)).length > 0);
+  const changing = changes.filter((change) => runsInOrBefore(cron, unreliableTimes(change)));
   const late = changing.filter((change) => runsOfChange(cron, change)[0]?.startMs === endOf(change));
   const others = changing.filter((change) => !late.includes(change)).flatMap((change) => runsOfChange(cron, change));
   return {
@@ -79,6 +80,10 @@ export function periodCalendars(cron: Cron, year: number): CronCalendars & { int
     intervals: others.map(({ startMs }) => ({ every: startMs })),
   };
 }
+
+/** East of Greenwich, Temporal takes the hour before the repeated one for it, and starts its runs again an hour later. */
+const runsInOrBefore = (cron: Cron, change: ClockChange): boolean =>
+  timesWithin(cron, { ...change, fromMs: change.fromMs - HOUR_MS }).length > 0;
 
 /** Of the repeated hour, Temporal may leave out one. Where clocks change by whole hours, a schedule that runs every hour means the same in UTC. */
 function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: readonly ClockChange[]): CronCalendars | undefined {

@@ -51,12 +51,17 @@ export class Timetable {
     return dateOf((change && delayedTime(cron!, change, atMs)) ?? atMs + this.#offsetAt(atMs));
   }
 
-  /** The earlier instant at which the clock has shown the same time, if it has gone back since. */
-  firstShownMs(atMs: number): number | undefined {
-    const change = this.#changes(atMs - DAY_MS, atMs + DAY_MS).find(
-      ({ kind, fromMs, untilMs, offsetMs }) => kind === 'repeated' && fromMs <= atMs + offsetMs && atMs + offsetMs < untilMs,
-    );
-    return change && atMs - (change.untilMs - change.fromMs);
+  /**
+   * The start of the run that one at this instant may repeat, when clocks go back. Either the clock has shown its time before, or it is no time of the schedule:
+   * Temporal can start the runs of the hour before the repeated one again, an hour later.
+   */
+  repeatedStartMs(atMs: number): number | undefined {
+    const { cron } = this;
+    const change = this.#changes(atMs - DAY_MS, atMs + DAY_MS).find(({ kind }) => kind === 'repeated');
+    const localMs = atMs + this.#offsetAt(atMs);
+    if (!change || localMs < change.fromMs || localMs >= change.untilMs) return undefined;
+    if (this.#offsetAt(atMs - (atMs % MINUTE_MS)) === change.offsetMs) return atMs - (change.untilMs - change.fromMs);
+    return cron && !runsAt(cron, localMs) ? atMs - HOUR_MS : undefined;
   }
 
   /** The dates of the schedule from one day or time to another, both included, but no more than `max` + 1. */

@@ -119,7 +119,7 @@ export async function checkZone(client: Client, sql: Sql, timezone: string, { is
       const isWithin = (date: string): boolean => date.slice(0, 10) >= from && date.slice(0, 10) <= to;
       const starts = new Set(await startsOf(client, schedule.scheduleId, Date.parse(from) - DAY_MS, Date.parse(to) + 2 * DAY_MS));
       const isOnce = runsOncePerDate(document);
-      const working = [...starts].filter((ms) => !(isOnce && starts.has(timetable.firstShownMs(ms) ?? Number.NaN)));
+      const working = [...starts].filter((ms) => !(isOnce && starts.has(timetable.repeatedStartMs(ms) ?? Number.NaN)));
       const dates = working.map((ms) => timetable.dateAt(ms)).filter(isWithin);
       assertSame(`the backfill of ${what}`, timetable.dates(from, to), dates.sort());
 

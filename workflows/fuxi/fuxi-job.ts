@@ -198,7 +198,7 @@ class JobRun {
 
   /** Ends without work and without a record, because another run has the same date. */
   leaveTo(workflowId: string): JobResult {
-    this.state.startNotes = [`the clocks have gone back, and ${workflowId} has the same date, so this run does nothing`];
+    this.state.startNotes = [`the clocks have gone back, and ${workflowId} is the run for this time, so this run does nothing`];
     this.#enter('done');
     return { outputs: [], tasks: {} };
   }

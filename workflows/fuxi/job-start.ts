@@ -65,11 +65,11 @@ async function readSchedule(scheduleId: string, document: Fields): Promise<Parti
   };
 }
 
-/** Temporal may start a run at both instants that have one local time, or only at the second. It ends the id of each with its instant. */
+/** When clocks go back, Temporal may start two runs for one time, or only the second. It ends the id of each with its instant. */
 async function earlierTwin(document: Fields): Promise<string | undefined> {
   const { workflowId, memo } = workflowInfo();
   const fields = { ...(memo?.[SCHEDULE_MEMO] as Fields | undefined), ...document };
-  const firstMs = timetableOf(fields).firstShownMs(plannedStartMs());
+  const firstMs = timetableOf(fields).repeatedStartMs(plannedStartMs());
   const suffixOf = (ms: number): string => new Date(ms).toISOString().replace('.000Z', 'Z');
   const suffix = suffixOf(plannedStartMs());
   if (firstMs === undefined || !workflowId.endsWith(suffix) || !runsOncePerDate(fields)) return undefined;

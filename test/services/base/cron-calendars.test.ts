@@ -60,6 +60,11 @@ describe('in the night in which clocks change in Berlin', () => {
     expect(inBerlin('30 2 * * *', '2027-10-30')).toEqual(['02:30']);
   });
 
+  test('the repeated hour is left out for what runs in the hour before, which Temporal would start again in it', () => {
+    expect(calendarsOf('CRON_TZ=Europe/Berlin 30 1 * * *').skip).toContainEqual(expect.objectContaining({ hour: [2], dayOfMonth: [31] }));
+    expect(inBerlin('30 1 * * *', '2027-10-31')).toEqual(['01:30']);
+  });
+
   test('all else runs as on other days', () => {
     for (const day of ['2027-03-28', '2027-10-31']) expect(inBerlin('0 1,3 * * *', day)).toEqual(['01:00', '03:00']);
     expect(calendarsOf('CRON_TZ=Europe/Berlin 5 * * * *')).toEqual({

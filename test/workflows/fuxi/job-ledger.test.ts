@@ -208,9 +208,15 @@ describe('a schedule of a Temporal client', () => {
     const autumn: [string, string] = ['2025-10-25T23:30Z', '2025-10-26T02:30Z'];
     const [first, second] = await runsOf(job('hours', '{hour-1h}', berlin), hourly, autumn, 3);
     expect(echoed.get('hours')!.sort()).toEqual(['01', '02']);
-    expect((await second!.query<JobProgress>('progress')).notes![0]).toContain(`${first!.workflowId} has the same date`);
+    expect((await second!.query<JobProgress>('progress')).notes![0]).toContain(`${first!.workflowId} is the run for this time`);
     await runsOf(job('fresh', '{date}', berlin), hourly, autumn, 3);
     expect(echoed.get('fresh')).toHaveLength(3);
+  });
+
+  it('works once on a day on which Temporal starts the hour before the repeated one twice', async () => {
+    const spec = { timezone: 'Europe/Berlin', cronExpressions: ['30 1 * * *'] };
+    await runsOf(job('early', '{date}', { parameters: {} }), spec, ['2025-10-25T12:00Z', '2025-10-26T12:00Z'], 2);
+    expect(echoed.get('early')).toEqual(['2025-10-26']);
   });
 
   it('keeps the only run of a time that comes twice, and warns of a time that the clock will skip', async () => {
