@@ -10,8 +10,6 @@ export type OperatorName = (typeof OPERATORS)[number];
 interface Source {
   sql: string;
   columns: Column[];
-  /** The columns that its join compares. */
-  joined?: Column[];
 }
 
 const TABLE: readonly [string, Type][] = [
@@ -22,10 +20,10 @@ const TABLE: readonly [string, Type][] = [
   ['day', 'date'],
 ];
 
-/** Few different values, so that rows match and groups have several. A third of the files is empty. */
+/** Few different values, so that rows match and groups have several. A third of the files after the first is empty. */
 export function randomFiles(random: Random, files: number): string[] {
-  return Array.from({ length: files }, () => {
-    const rows = random.int(3) === 0 ? 0 : 1 + random.int(12);
+  return Array.from({ length: files }, (_, i) => {
+    const rows = i > 0 && random.int(3) === 0 ? 0 : 4 + random.int(9);
     const any = (...values: string[]): string => values[random.int(values.length)]!;
     const row = (): string =>
       `(${any('null', '1', '2', '3', '4')}::bigint, ${any('null', '-1', '0', '7', '20', '33')}::integer, ${any('null', "''", "'a'", "'it''s'", "'é'")}::varchar,
@@ -35,7 +33,7 @@ export function randomFiles(random: Random, files: number): string[] {
   });
 }
 
-/** Each query has one right answer: rows are only left out in an order that has no ties. @param top its outermost operator @param depth how many are nested */
+/** Each query has one right answer: rows are only left out in an order that has no ties. @param tables from the largest to the smallest @param top its outermost operator @param depth how many are nested */
 export function randomQuery(random: Random, tables: readonly string[], top: OperatorName, depth: number): string {
   let names = 0;
   const newName = (): string => `x${++names}`;
@@ -45,10 +43,11 @@ export function randomQuery(random: Random, tables: readonly string[], top: Oper
     return chosen.length > 0 ? chosen : [pick(values)];
   };
 
-  const table = (): Source => {
+  const scan = (from: string): Source => {
     const columns = TABLE.map(([column, type]) => ({ column, name: newName(), type }));
-    return { sql: `select ${columns.map(({ column, name }) => `${column} as ${name}`).join(', ')} from ${pick(tables)}`, columns };
+    return { sql: `select ${columns.map(({ column, name }) => `${column} as ${name}`).join(', ')} from ${from}`, columns };
   };
+  const table = (): Source => scan(pick(tables));
 
   /** Two columns of the same type, one of each side. */
   const pair = (left: readonly Column[], right: readonly Column[]): [Column, Column] | undefined => {
@@ -67,14 +66,13 @@ export function randomQuery(random: Random, tables: readonly string[], top: Oper
     const on = isEquiJoin
       ? `${compare(one, '=', '=', 'is not distinct from')}${pick(['', '', ` and ${compare(other, '<', '<>', '=')}`])}`
       : pick([compare(one, '<', '>='), `${compare(one, '=')} or ${compare(other, '=')}`, 'true']);
-    const isFilter = /^(semi|anti)/.test(kind);
-    const columns = isFilter ? left.columns : [...left.columns, ...right.columns];
-    const sql = `select ${namesOf(columns)} from (${left.sql}) ${kind} (${right.sql}) on ${on}`;
-    return { sql, columns, ...(isFilter ? {} : { joined: one }) };
+    const columns = /^(semi|anti)/.test(kind) ? left.columns : [...left.columns, ...right.columns];
+    return { sql: `select ${namesOf(columns)} from (${left.sql}) ${kind} (${right.sql}) on ${on}`, columns };
   };
 
   const asof = (depth: number): Source => {
-    const [left, right] = [source(depth - 1), source(depth - 1)];
+    // An ordinary join would give a small left side to each instance.
+    const [left, right] = random.int(2) === 0 ? [scan(tables.at(-1)!), scan(tables[0]!)] : [source(depth - 1), source(depth - 1)];
     const [near, equal] = [pair(left.columns, right.columns), pair(left.columns, right.columns)];
     if (!near || !equal) return left;
     // `asof right` and `asof full` are not split. DuckDB 1.5.6 never ends them if it has one thread and no left rows.
@@ -86,9 +84,18 @@ export function randomQuery(random: Random, tables: readonly string[], top: Oper
     return { sql: `select ${namesOf(columns)} from (${left.sql}) asof ${kind} (${right.sql}) on ${on}`, columns };
   };
 
+  /** A bare join of two tables on the same column. Directly above it, DuckDB's plan uses one of the two equal columns for both. */
+  const equated = (): Source & { equal: Column[] } => {
+    const [left, right] = [table(), table()];
+    const place = random.int(TABLE.length);
+    const equal: [Column, Column] = [left.columns[place]!, right.columns[place]!];
+    const sql = `(${left.sql}) join (${right.sql}) on ${compare(equal, '=')}`;
+    return { sql, columns: [...left.columns, ...right.columns], equal };
+  };
+
   const group = (depth: number): Source => {
-    const { sql, columns, joined } = pick([source, source, join])(depth - 1);
-    const keys = random.int(4) === 0 ? [] : (joined ?? some(exact(columns)).slice(0, 2));
+    const { sql, columns, equal }: Source & { equal?: Column[] } = random.int(3) === 0 ? equated() : source(depth - 1);
+    const keys = equal ?? (random.int(4) === 0 ? [] : some(exact(columns)).slice(0, 2));
     const values = Array.from({ length: 1 + random.int(2) }, () => randomAggregate(random, columns));
     const list = namesOf(keys);
     // Each source has a column that others can compare and group by.
@@ -140,14 +147,17 @@ export function randomQuery(random: Random, tables: readonly string[], top: Oper
       `(${tested} in (select ${found} ${rows}) or ${pick(outer.columns).name} is null)`,
     ]);
     const name = newName();
-    const first = `select ${found} as ${name} ${rows} order by 1 limit`;
+    const values = `select ${found} as ${name} ${rows}`;
     return pick<Source>([
       { sql: `select * from (${outer.sql}) where ${condition}`, columns: outer.columns },
       { sql: `select * from (${outer.sql}) where ${condition}`, columns: outer.columns },
       { sql: `select *, ${condition} as ${name} from (${outer.sql})`, columns: [...outer.columns, { name, type: 'opaque' }] },
-      { sql: `select *, (${first} 1) as ${name} from (${outer.sql})`, columns: [...outer.columns, { name, type }] },
       {
-        sql: `select * from (${outer.sql}) ${pick(['join', 'left join'])} lateral (${first} 2) on true`,
+        sql: `select *, (select distinct ${name} from (${values}) where ${name} = ${tested}) as ${name} from (${outer.sql})`,
+        columns: [...outer.columns, { name, type }],
+      },
+      {
+        sql: `select * from (${outer.sql}) ${pick(['join', 'left join'])} lateral (${values}) on true`,
         columns: [...outer.columns, { name, type }],
       },
     ]);
