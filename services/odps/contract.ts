@@ -18,7 +18,6 @@ export const SQL_CODES = [
   'UnknownState', // a table does not have this version, or no longer
   'Conflict', // another statement has changed the same part of a table at the same time; this one has changed nothing
   'TransactionConflict', // another transaction has changed what this one depends on; only the whole transaction can be tried again
-  'NotTransactional', // the statement could not be rolled back, so it can't run in a transaction
   'ReadOnly', // the statement would change something, and the session or transaction is read-only
   'SourceUnavailable', // OTS did not send all items; the statement has changed nothing
 ] as const;

@@ -24,6 +24,7 @@ import { servePostgres } from './postgres/serve-postgres.ts';
 import { reportUse } from './report-use.ts';
 import type { OdpsSettings } from './role.ts';
 import { removeOldQueries } from './stages/remove-old-queries.ts';
+import { RENEW_EVERY_MS } from './store/pending-files.ts';
 import { removeLeftovers } from './store/remove-leftovers.ts';
 import { createTableStore } from './store/table-store.ts';
 
@@ -54,6 +55,16 @@ export function startOdps(
       },
     });
     closing(() => leftovers.stop());
+    const store = createTableStore(db, pangu);
+    const sweeping = startLoop({
+      name: 'odps.pending-files',
+      intervalMs: RENEW_EVERY_MS,
+      isPassing: isDatabaseAway,
+      clock: systemClock,
+      log,
+      round: () => store.sweep(),
+    });
+    closing(() => sweeping.stop());
     const metrics = createMetrics(ODPS_METRICS);
     const measure = measureQueries(metrics);
     const spillMiB = SPILL_FACTOR * memoryMiB;
@@ -61,7 +72,7 @@ export function startOdps(
       cluster,
       storage: countReads({ pangu, objects: async () => connectObjects(kuafu, cluster) }, (bytes) => metrics.readBytes.inc(bytes)),
       files: { pangu, objects: kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`), sharedDirectories },
-      store: createTableStore(db, pangu),
+      store,
       ots: connectOts({ cluster, nuwa, kuafu }),
       scratchDirectory: await ownScratch(dataDir),
       memoryMiB,

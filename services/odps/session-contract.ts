@@ -49,12 +49,6 @@ export interface PrepareOptions {
 
 export type IsolationLevel = 'read committed' | 'repeatable read' | 'serializable';
 
-export interface TransactionOptions {
-  readonly isolation: IsolationLevel;
-  /** It has only one statement, which can therefore be one that can't be rolled back. */
-  readonly isSingleStatement: boolean;
-}
-
 /** All statements of a session belong to it until it ends. They must run one after the other. */
 export interface SqlTransaction {
   /** @returns a function that undoes all later changes */
@@ -66,7 +60,7 @@ export interface SqlTransaction {
 
 export interface SqlSession {
   /** Takes a snapshot. Outside of a transaction, each statement is committed by itself. */
-  begin(options: TransactionOptions): Promise<SqlTransaction>;
+  begin(isolation: IsolationLevel): Promise<SqlTransaction>;
   /** Errors: SqlError, with the place in the text. The signal ends it while it looks at files. */
   prepare(sql: string, signal?: AbortSignal, options?: PrepareOptions): Promise<PreparedSql>;
   /** Rolls back an open transaction. */

@@ -6,7 +6,7 @@ import type { FileRanges, TableColumn } from './core/table-columns.ts';
  * The catalogue of tables. Each change publishes the next state of a table, with a number and a time. Invariants:
  *
  *  1. A state is what its files hold together. A file is a whole Parquet file in Pangu, and never changes.
- *  2. Files are stored before a row refers to them, so each publication is one transaction. What no row refers to is deleted after a day.
+ *  2. Files are stored before a row refers to them, so each publication is one transaction. Until then they are in `pending_files`. What no table refers to is deleted after a day at the latest.
  *  3. `table_files` has the files of the present state. Those that leave it move to `past_files`, and stay as long as a state can be read that has them.
  *  4. State n has the files of its table with `added` <= n < `removed`.
  *
@@ -82,6 +82,17 @@ export const pastFiles = odps.table(
   },
   (row) => [index('past_files_table').on(row.tableId, row.removed), index('past_files_removed_at').on(row.removedAt)],
 );
+
+/** See store/pending-files.ts. */
+export const pendingFiles = odps.table('pending_files', {
+  path: text('path').primaryKey(),
+  /** The process that has stored the file. */
+  writer: text('writer').notNull(),
+  createdAt: time('created_at').notNull().defaultNow(),
+  renewedAt: time('renewed_at').notNull().defaultNow(),
+  /** The file is deleted, and must not be published. */
+  isAbandoned: boolean('is_abandoned').notNull().default(false),
+});
 
 export const tableStates = odps.table(
   'table_states',

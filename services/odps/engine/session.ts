@@ -7,15 +7,7 @@ import type { Change } from '../core/change.ts';
 import { readChange } from '../core/read-change.ts';
 import { type Explanation, readExplain } from '../core/read-explain.ts';
 import { readListing } from '../core/read-listing.ts';
-import type {
-  PreparedSql,
-  PrepareOptions,
-  SqlAnswer,
-  SqlSession,
-  SqlTransaction,
-  SqlUser,
-  TransactionOptions,
-} from '../session-contract.ts';
+import type { IsolationLevel, PreparedSql, PrepareOptions, SqlAnswer, SqlSession, SqlTransaction, SqlUser } from '../session-contract.ts';
 import type { AskedQuery, StagesSeen } from '../stages/run-stages.ts';
 import { SessionStore } from '../store/session-store.ts';
 import type { TableStore } from '../store/table-store.ts';
@@ -55,7 +47,6 @@ export class Session implements SqlSession {
   readonly #working = new Set<Promise<unknown>>();
   /** Counts this session's changes and the ends of its transactions. What was looked up before one of them may be out of date. */
   #epoch = 0;
-  #isSingleStatement = false;
 
   /** @param services opens DuckDB if it is not open */
   constructor(services: () => Promise<QueryServices>, store: TableStore, user: SqlUser, seen?: StagesSeen) {
@@ -65,9 +56,8 @@ export class Session implements SqlSession {
     this.#seen = seen;
   }
 
-  async begin({ isolation, isSingleStatement }: TransactionOptions): Promise<SqlTransaction> {
+  async begin(isolation: IsolationLevel): Promise<SqlTransaction> {
     const transaction = await this.#tables.begin(isolation);
-    this.#isSingleStatement = isSingleStatement;
     return {
       savepoint: () => {
         const restore = transaction.savepoint();
@@ -149,14 +139,6 @@ export class Session implements SqlSession {
 
   #checkAllowed({ kind }: Change): void {
     if (this.#user.isReadOnly?.()) throw new SqlError('ReadOnly', `cannot execute ${kind.toUpperCase()} in a read-only transaction`);
-    if (kind !== 'copy to' || !this.#tables.transaction || this.#isSingleStatement) return;
-    throw new SqlError(
-      'NotTransactional',
-      "copy to a file can't run inside a transaction, because a rollback could not take the file back",
-      {
-        details: { hint: 'Send it as a statement of its own, with autocommit on.' },
-      },
-    );
   }
 
   #changing<T>(change: () => T): T {

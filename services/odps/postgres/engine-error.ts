@@ -15,7 +15,6 @@ const STATES: Readonly<Record<SqlCode, string>> = {
   UnknownState: SQL_STATES.undefinedObject,
   Conflict: '40001',
   TransactionConflict: '40001',
-  NotTransactional: SQL_STATES.activeTransaction,
   ReadOnly: '25006',
   SourceUnavailable: '58030',
 };

@@ -63,10 +63,9 @@ export class TransactionBlock {
   /** Call it before anything of tables is read. A single statement needs no transaction of the engine, unless its reads must be checked. */
   async takeSnapshot(): Promise<void> {
     const level = this.#options.settings.get('transaction_isolation');
-    const isSingleStatement = this.#state === 'single';
-    if (this.#tables || !(this.isBlock || (isSingleStatement && level === 'serializable'))) return;
+    if (this.#tables || !(this.isBlock || (this.#state === 'single' && level === 'serializable'))) return;
     const isolation = (level === 'read uncommitted' ? 'read committed' : level) as IsolationLevel;
-    const transaction = await this.#options.engine.begin({ isolation, isSingleStatement });
+    const transaction = await this.#options.engine.begin(isolation);
     this.#tables = { transaction, restore: transaction.savepoint() };
   }
 

@@ -2,6 +2,7 @@ import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
+import { claimFiles } from './pending-files.ts';
 import type { TableFile } from './stored-table.ts';
 
 /** What the next state of a table has more and less than the present one. */
@@ -79,6 +80,10 @@ export async function retireFiles(tx: Queryable, id: string, name: string, versi
 }
 
 export async function addFiles(tx: Queryable, name: string, version: number, files: readonly TableFile[]): Promise<void> {
+  await claimFiles(
+    tx,
+    files.map(({ path }) => path),
+  );
   await tx.execute(
     sql`insert into odps.table_files (path, bytes, rows, "table", added, partition, ranges)
       select path, size, rows, ${name}, ${version}, partition, nullif(ranges, 'null')

@@ -27,6 +27,7 @@ export async function removeLeftovers(db: Database, pangu: Files, nowMs: number)
     );
     await unlinkAll(pangu, unused);
   }
+  await db.execute(sql`delete from odps.pending_files where created_at < ${new Date(nowMs - LEFT_MS).toISOString()}`);
   await removeDirectories(db, pangu, nowMs - LEFT_MS);
 }
 

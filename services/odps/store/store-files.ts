@@ -3,6 +3,7 @@ import { pipeline } from 'node:stream/promises';
 import { newId } from '../../base/ids.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { PendingFiles } from './pending-files.ts';
 import type { TableFile } from './stored-table.ts';
 
 export const TABLES_DIRECTORY = '/.odps/tables';
@@ -10,7 +11,7 @@ const FILES_AT_ONCE = 4;
 
 /** Copies Parquet files from the local disk to where the files of a table are. Nobody sees them before they are published. */
 export async function storeFiles(
-  pangu: Pick<PanguClient, 'createWriteStream' | 'unlink'>,
+  { pangu, pending }: { pangu: Pick<PanguClient, 'createWriteStream'>; pending: PendingFiles },
   tableId: string,
   files: readonly TableFile[],
   signal: AbortSignal,
@@ -21,7 +22,8 @@ export async function storeFiles(
     ...file,
     path: `${TABLES_DIRECTORY}/${tableId}/${batch}-${String(i).padStart(6, '0')}.parquet`,
   }));
-  const begun: string[] = [];
+  const paths = stored.map(({ path }) => path);
+  await pending.add(paths);
   const errors: unknown[] = [];
   // All uploads have ended before any file is deleted.
   await inParallel(
@@ -29,21 +31,11 @@ export async function storeFiles(
     FILES_AT_ONCE,
     () => !signal.aborted && errors.length === 0,
     async ([i, { path }]) => {
-      begun.push(stored[i]!.path);
       const upload = pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' });
       await pipeline(createReadStream(path), upload, { signal }).catch((error) => errors.push(error));
     },
   );
   if (!signal.aborted && errors.length === 0) return stored;
-  await discardFiles(pangu, begun);
+  await pending.discard(paths);
   throw errors[0] ?? signal.reason;
 }
-
-/** Deletes files that will never be published. It never fails: `removeLeftovers` finds those that stay. */
-export const discardFiles = (pangu: Pick<PanguClient, 'unlink'>, paths: readonly string[]): Promise<void> =>
-  inParallel(
-    paths,
-    FILES_AT_ONCE,
-    () => true,
-    (path) => pangu.unlink(path, { skipTrash: true }).catch(() => {}),
-  );

@@ -11,11 +11,12 @@ import { createTable, createView, type NewTable, type NewView } from './create-t
 import { dropTable } from './drop-table.ts';
 import { createFunctionStore, type FunctionStore } from './function-store.ts';
 import { listTables, type TableSummary } from './list-tables.ts';
+import { PendingFiles } from './pending-files.ts';
 import { type Publication, publish } from './publish.ts';
 import { readStates, readTableAt, type TableState } from './read-table-at.ts';
 import { arePresent, readTables } from './read-tables.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
-import { discardFiles, storeFiles } from './store-files.ts';
+import { storeFiles } from './store-files.ts';
 import type { StateChoice, StoredTable, TableFile } from './stored-table.ts';
 import { Transaction } from './transaction.ts';
 
@@ -55,11 +56,14 @@ export interface TableStore extends Catalogue {
   store(id: string, files: readonly TableFile[], signal: AbortSignal): Promise<TableFile[]>;
   /** Deletes stored files that will never be published. */
   discard(paths: readonly string[]): Promise<void>;
+  /** See `PendingFiles.sweep`. */
+  sweep(): Promise<void>;
   /** Runs one such work after the other, also if several processes want it for the same path. */
   alone<T>(path: string, work: () => Promise<T>): Promise<T>;
 }
 
 export function createTableStore(db: Database, pangu: PanguClient): TableStore {
+  const pending = new PendingFiles(db, pangu);
   return {
     begin: (isolation) => Transaction.begin(db, isolation),
     list: () => listTables(db),
@@ -67,8 +71,9 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
     arePresent: (tables) => arePresent(db, tables),
     readAt: (name, choice) => readTableAt(db, name, choice),
     states: (id) => readStates(db, id),
-    store: (id, files, signal) => storeFiles(pangu, id, files, signal),
-    discard: (paths) => discardFiles(pangu, paths),
+    store: (id, files, signal) => storeFiles({ pangu, pending }, id, files, signal),
+    discard: (paths) => pending.discard(paths),
+    sweep: () => pending.sweep(),
     create: (table) => inTransaction(db, (tx) => createTable(tx, table)),
     publish: (id, publication) => {
       faultPoint('odps.stored');

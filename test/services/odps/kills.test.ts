@@ -1,16 +1,18 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { sql } from 'drizzle-orm';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort } from '../../../infra/cluster/ports.ts';
 import { ensureClusterKey } from '../../../services/access-keys/client.ts';
 import { newAccessKeyId, secretOf } from '../../../services/access-keys/secret.ts';
 import { accessKeys } from '../../../services/access-keys/tables.ts';
-import { type OpenDatabase, openDatabase } from '../../../services/base/database.ts';
+import { type OpenDatabase, openDatabase, rows } from '../../../services/base/database.ts';
 import { odpsService } from '../../../services/odps/contract.ts';
 import { removeLeftovers } from '../../../services/odps/store/remove-leftovers.ts';
 import { TABLES_DIRECTORY } from '../../../services/odps/store/store-files.ts';
+import { createTableStore } from '../../../services/odps/store/table-store.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
 import { type RoleProcess, startRoleProcess } from '../../helpers/role-process.ts';
 
@@ -40,11 +42,12 @@ async function startOdps(sqlPort = 0): Promise<RoleProcess> {
   return processes.at(-1)!;
 }
 
-async function ask({ address }: RoleProcess, sql: string): Promise<unknown[]> {
+async function ask({ address }: RoleProcess, text: string): Promise<unknown[]> {
   const identity = { version: 1, present: () => ({ token: 'ann', proof: new Uint8Array(64) }) };
-  const rows: unknown[] = [];
-  for await (const { body } of cluster.cluster.kuafu.as(identity).service(odpsService, address).query({ sql })) rows.push(...body.rows);
-  return rows;
+  const found: unknown[] = [];
+  for await (const { body } of cluster.cluster.kuafu.as(identity).service(odpsService, address).query({ sql: text }))
+    found.push(...body.rows);
+  return found;
 }
 
 test('a process that dies before it publishes has changed nothing, and its files are deleted', async () => {
@@ -90,9 +93,31 @@ test.each([
   await dying.kill();
   await lost;
 
+  await database.db.execute(sql`update odps.pending_files set renewed_at = now() - interval '2 minutes'`);
+  await createTableStore(database.db, cluster.pangu).sweep();
+  const published = await rows<{ path: string }>(
+    database.db,
+    sql`select path from odps.table_files union select path from odps.past_files`,
+  );
+  // The survivor may have begun to delete them.
+  await expect.poll(() => cluster.pangu.glob(`${TABLES_DIRECTORY}/**`)).toHaveLength(published.length);
+
   await removeLeftovers(database.db, cluster.pangu, Date.now() + 2 * DAY_MS);
   const tables = await ask(survivor, 'show tables');
   expect(tables.map((table) => (table as unknown[])[0])).toEqual(isCommitted ? ['made', 't'] : ['t']);
   expect(await ask(survivor, 'select count(n)::int from t')).toEqual([[isCommitted ? 1 : 2]]);
   expect(await cluster.pangu.glob(`${TABLES_DIRECTORY}/**`)).toHaveLength(tables.length);
+});
+
+test('a process that only seemed dead does not publish the files that were deleted meanwhile', async () => {
+  const slow = processes.find(({ child }) => !child.killed) ?? (await startOdps());
+  await ask(slow, 'create table kept as select 1 as n');
+  const { stopped } = await slow.stopAt('odps.stored');
+  const refused = expect(ask(slow, 'insert into kept values (2)')).rejects.toThrow('the new files were deleted');
+  await stopped;
+  await database.db.execute(sql`update odps.pending_files set renewed_at = now() - interval '2 minutes'`);
+  await createTableStore(database.db, cluster.pangu).sweep();
+  slow.child.kill('SIGCONT');
+  await refused;
+  expect(await ask(slow, 'from kept')).toEqual([[1]]);
 });

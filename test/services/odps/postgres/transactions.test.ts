@@ -132,7 +132,7 @@ describe('a transaction', () => {
 
   test('has no effect on a prepared statement after its rollback', async () => {
     const session = await odps.engine.open(ROOT);
-    const transaction = await session.begin({ isolation: 'repeatable read', isSingleStatement: false });
+    const transaction = await session.begin('repeatable read');
     const { signal } = new AbortController();
     await (await session.prepare('delete from t')).run([], signal);
     const prepared = await session.prepare('insert into u from t');
@@ -149,12 +149,10 @@ describe('a transaction', () => {
     expect(JSON.stringify(odps.large.at(-1)!.plan)).toContain(own[0]);
   });
 
-  test('refuses to write a file, because that could not be rolled back', async () => {
-    const copy = "copy t to 'pangu://test/out/t.csv'";
-    expect(await a(`begin; ${copy}`)).toBe('25001');
-    expect(await b(`${copy}; select 1`)).toBe('25001');
-    await b("set default_transaction_isolation = 'serializable'");
-    expect(await b(copy, 'extended')).toEqual([]);
+  test('writes a file at once, as Postgres does, and a rollback leaves it', async () => {
+    await a("begin; copy (select 1 as n) to 'pangu://test/out/t.csv'");
+    await a('rollback');
+    expect(String(await odps.pangu.readFile('/out/t.csv'))).toBe('n\n1\n');
   });
 
   test('is refused when it is so old that its files may be deleted', async () => {

@@ -1,0 +1,73 @@
+/**
+ * Files that are stored but not yet published. Each has a row with a lease that its process renews, so the files of a dead process are soon deleted. A
+ * publication deletes the rows in its own transaction. So a file is either published or abandoned, also if its process only seemed dead.
+ */
+import { sql } from 'drizzle-orm';
+import { type Database, type Queryable, rows } from '../../base/database.ts';
+import { newId } from '../../base/ids.ts';
+import { inParallel } from '../../base/in-parallel.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { SqlError } from '../contract.ts';
+
+export const RENEW_EVERY_MS = 10_000;
+const LEASE_MS = 60_000;
+const FILES_AT_ONCE = 4;
+
+const list = (paths: readonly string[]) => sql`select jsonb_array_elements_text(${JSON.stringify(paths)}::jsonb)`;
+
+export class PendingFiles {
+  readonly #db: Database;
+  readonly #pangu: Pick<PanguClient, 'unlink'>;
+  readonly #writer = newId('writer');
+
+  constructor(db: Database, pangu: Pick<PanguClient, 'unlink'>) {
+    this.#db = db;
+    this.#pangu = pangu;
+  }
+
+  /** Call it before the files are written. */
+  async add(paths: readonly string[]): Promise<void> {
+    if (paths.length > 0)
+      await this.#db.execute(sql`insert into odps.pending_files (path, writer) select *, ${this.#writer} from (${list(paths)}) as paths`);
+  }
+
+  /** Deletes files that will never be published. It never fails: `removeLeftovers` finds those that stay. */
+  async discard(paths: readonly string[]): Promise<void> {
+    if (paths.length === 0) return;
+    await this.#unlink(paths);
+    await this.#db.execute(sql`delete from odps.pending_files where path in (${list(paths)})`).catch(() => {});
+  }
+
+  /** Renews the leases of this process, and deletes the files whose lease has expired. Call it every RENEW_EVERY_MS. */
+  async sweep(): Promise<void> {
+    await this.#db.execute(sql`update odps.pending_files set renewed_at = now() where writer = ${this.#writer} and not is_abandoned`);
+    const abandoned = await rows<{ path: string }>(
+      this.#db,
+      sql`update odps.pending_files set is_abandoned = true
+        where writer <> ${this.#writer} and not is_abandoned and renewed_at < now() - ${LEASE_MS} * interval '1 ms' returning path`,
+    );
+    await this.#unlink(abandoned.map(({ path }) => path));
+  }
+
+  #unlink(paths: readonly string[]): Promise<void> {
+    return inParallel(
+      paths,
+      FILES_AT_ONCE,
+      () => true,
+      (path) => this.#pangu.unlink(path, { skipTrash: true }).catch(() => {}),
+    );
+  }
+}
+
+/** Call it in the transaction that publishes the files. Errors: Conflict. */
+export async function claimFiles(tx: Queryable, paths: readonly string[]): Promise<void> {
+  if (paths.length === 0) return;
+  const claimed = await rows<{ isAbandoned: boolean }>(
+    tx,
+    sql`delete from odps.pending_files where path in (${list(paths)}) returning is_abandoned as "isAbandoned"`,
+  );
+  if (claimed.some(({ isAbandoned }) => isAbandoned))
+    throw new SqlError('Conflict', 'the new files were deleted, because this process did not reach the catalogue for a minute', {
+      details: { hint: 'Nothing is stored. Run it again.' },
+    });
+}
