@@ -39,11 +39,17 @@ function withCasts(value: unknown, outer: Columns, selected: readonly Fields[] =
   if ((value as Fields).type === 'SELECT_NODE') selected = (value as { select_list: Fields[] }).select_list;
   const types = new Map([...outer, ...selected.flatMap((item) => renamed(item, outer))]);
   const node = Object.fromEntries(Object.entries(value).map(([key, field]) => [key, withCasts(field, types, selected)]));
-  if (Array.isArray(node.orders)) return { ...node, orders: node.orders.map((order) => withCast(order as Fields, types, selected)) };
+  if (Array.isArray(node.orders)) return { ...node, orders: node.orders.flatMap((order) => sortKeys(order as Fields, types, selected)) };
   return node.class === 'FUNCTION' ? byNumber(node, types) : node;
 }
 
-/** `max(p)` becomes `arg_max(p, try_cast(p as double))`, which gives the value as it is written. */
+/** The column itself stays as a second key, because another column or an alias can have the same name, and no numbers. */
+function sortKeys(order: Fields, types: Columns, selected: readonly Fields[]): Fields[] {
+  const byValue = withCast(order, types, selected);
+  return byValue === order ? [order] : [byValue, order];
+}
+
+/** `max(p)` becomes `arg_max(p, try_cast(p as double))`, which gives the value as it is written. Without any number, `max(p)` itself counts. */
 function byNumber(call: Fields, types: Columns): Fields {
   const [column, ...others] = call.children as Fields[];
   const name = String(call.function_name);
@@ -51,9 +57,12 @@ function byNumber(call: Fields, types: Columns): Fields {
   const { expression } = withCast({ expression: column }, types);
   if (expression === column) return call;
   return {
-    ...call,
-    function_name: `arg_${name}`,
-    children: [column, expression],
+    class: 'OPERATOR',
+    type: 'OPERATOR_COALESCE',
+    children: [
+      { ...call, alias: '', function_name: `arg_${name}`, children: [column, expression] },
+      { ...call, alias: '' },
+    ],
     alias: call.alias || `${name}(${(column.column_names as string[]).at(-1)})`,
   };
 }

@@ -99,6 +99,13 @@ test.each(["'pangu://test/spelled.csv'", "(select v from 'pangu://test/spelled.c
   },
 );
 
+test('a column that only has the name of such numbers keeps its own order', async () => {
+  await odps.pangu.writeFile('/namesake.csv', 'v,w\n1.5,b\n1.50,c\n9,a\n');
+  const renamed = "(select w as v from 'pangu://test/namesake.csv')";
+  expect(await textsOf(`select v from ${renamed} order by v`)).toEqual(['a', 'b', 'c']);
+  expect(await textsOf(`select max(v) from ${renamed}`)).toEqual(['c']);
+});
+
 test('months in directories keep their zeros, and can be compared with numbers', async () => {
   for (const month of ['01', '10', '2']) await odps.pangu.writeFile(`/months/month=${month}/a.csv`, 'n\n1\n', { parents: true });
   expect(await textsOf("select month from 'pangu://test/months' order by month")).toEqual(['01', '2', '10']);
