@@ -54,8 +54,7 @@ export async function prepareSql(sql: string, order: AttemptOrder, services: Run
         const outputs = outputsOf<OneOutput>(order.output);
         const forTask = outputs.some(({ kind }) => kind === 'shuffle');
         refuseMisfit(await chooseTypes(connection, sql, all, forTask));
-        const columns = all.flatMap((table) => table.columns);
-        const query = await sortedAsNumbers(connection, sql, columns);
+        const query = await sortedAsNumbers(connection, sql, all);
         for (const table of all) await table.fill(table === main ? counts : { bytesIn: 0, recordsIn: 0 });
         await deliverResult(connection, query, outputs, join(directory, 'result'), output);
       }

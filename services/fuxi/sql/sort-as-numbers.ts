@@ -4,21 +4,19 @@
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { numberPattern } from '../../tables/client.ts';
-import type { NumberSpelling, TableColumn } from '../../tables/contract.ts';
+import type { NumberSpelling } from '../../tables/contract.ts';
 import { editExactly } from '../core/duckdb-json.ts';
 import { quoted } from './database.ts';
+import { type Fields, hasNumbersInText, type NamedTable, numbersInText } from './numbers-in-text.ts';
 
-type Fields = Readonly<Record<string, unknown>>;
-/** Those with `also`, by their names in lower case. */
-type Columns = ReadonlyMap<string, TableColumn>;
+type Columns = ReturnType<typeof numbersInText>;
 
 /** @returns the query as it should run */
-export async function sortedAsNumbers(connection: DuckDBConnection, sql: string, columns: readonly TableColumn[]): Promise<string> {
-  const types = new Map(columns.filter(({ also, isNeeded }) => also && !isNeeded).map((column) => [column.name.toLowerCase(), column]));
-  if (types.size === 0 || !/\b(order|max|min)\b/i.test(sql)) return sql;
+export async function sortedAsNumbers(connection: DuckDBConnection, sql: string, tables: readonly NamedTable[]): Promise<string> {
+  if (!tables.some(({ columns }) => columns.some(hasNumbersInText)) || !/\b(order|max|min)\b/i.test(sql)) return sql;
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
   const written = String(answer.getRows()[0]![0]);
-  const changed = editExactly(written, (description) => withCasts(description, types));
+  const changed = editExactly(written, (description) => withCasts(description, numbersInText(description, tables)));
   if (changed === editExactly(written, (description) => description)) return sql;
   try {
     const text = await connection.runAndReadAll(`select json_deserialize_sql(${quoted(changed)}::json)`);
@@ -31,19 +29,18 @@ export async function sortedAsNumbers(connection: DuckDBConnection, sql: string,
 }
 
 /** @param selected what the query around it selects, to which `order by 2` refers */
-function withCasts(value: unknown, outer: Columns, selected: readonly Fields[] = []): unknown {
-  if (Array.isArray(value)) return value.map((item) => withCasts(item, outer, selected));
+function withCasts(value: unknown, types: Columns, selected: readonly Fields[] = []): unknown {
+  if (Array.isArray(value)) return value.map((item) => withCasts(item, types, selected));
   if (typeof value !== 'object' || value === null) return value;
   // Within an expression, as in `rank() over (order by 1)`, a number is just that.
   if ('class' in value) selected = [];
   if ((value as Fields).type === 'SELECT_NODE') selected = (value as { select_list: Fields[] }).select_list;
-  const types = new Map([...outer, ...selected.flatMap((item) => renamed(item, outer))]);
   const node = Object.fromEntries(Object.entries(value).map(([key, field]) => [key, withCasts(field, types, selected)]));
   if (Array.isArray(node.orders)) return { ...node, orders: node.orders.flatMap((order) => sortKeys(order as Fields, types, selected)) };
   return node.class === 'FUNCTION' ? byNumber(node, types) : node;
 }
 
-/** The column itself stays as a second key, because another column or an alias can have the same name, and no numbers. */
+/** The column itself stays as a second key, because a computed column can have the same name, and no numbers. */
 function sortKeys(order: Fields, types: Columns, selected: readonly Fields[]): Fields[] {
   const byValue = withCast(order, types, selected);
   return byValue === order ? [order] : [byValue, order];
@@ -67,18 +64,12 @@ function byNumber(call: Fields, types: Columns): Fields {
   };
 }
 
-/** `order by price` after `select p as price`. */
-function renamed({ class: kind, alias, column_names: names }: Fields, types: Columns): [string, TableColumn][] {
-  const type = kind === 'COLUMN_REF' && alias ? types.get((names as string[]).at(-1)!.toLowerCase()) : undefined;
-  return type === undefined ? [] : [[String(alias).toLowerCase(), type]];
-}
-
 function withCast(order: Fields, types: Columns, selected: readonly Fields[] = []): Fields {
   const written = order.expression as Fields;
   const place = written.class === 'CONSTANT' ? Number((written.value as Fields).value) : 0;
   const column = selected[place - 1] ? { ...selected[place - 1]!, alias: '' } : written;
   const names = column.class === 'COLUMN_REF' ? ((column as Fields).column_names as string[]) : [];
-  const { also, alsoWritten } = types.get(names.at(-1)?.toLowerCase() ?? '') ?? {};
+  const { also, alsoWritten } = types(names) ?? {};
   if (also === undefined) return order;
   const value = alsoWritten ? withPlainNumbers(column, alsoWritten) : column;
   return { ...order, expression: tryCast(value, also.replace(/^DECIMAL.*/, 'DOUBLE')) };

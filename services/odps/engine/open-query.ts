@@ -156,8 +156,7 @@ export async function openQuery(
       const mistake = statement.edited.relocated(await bindingMistake(connection, statement.edited.sql, misfit.problem));
       throw withCauses(mistake, misfit, otsNotes);
     }
-    const columns = tables.flatMap((table) => table.columns);
-    const query = await sortedAsNumbers(connection, statement.query, columns);
+    const query = await sortedAsNumbers(connection, statement.query, tables);
     const described = await describeQuery(connection, query);
     const opened = {
       ...described,

@@ -43,9 +43,8 @@ async function cutTask(services: SourceServices, planner: Planner, asked: TaskQu
   if (await chooseTypes(connection, asked.sql, tables, false)) return whole("it can't be planned from its inputs alone");
   const reason = await dependsOnOrder(connection, asked.sql);
   if (reason) return whole(reason);
-  const columns = tables.flatMap((table) => table.columns);
   const query = {
-    sql: await sortedAsNumbers(connection, asked.sql, columns),
+    sql: await sortedAsNumbers(connection, asked.sql, tables),
     tables,
     views: [],
     functions: [],

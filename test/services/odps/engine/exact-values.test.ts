@@ -106,6 +106,16 @@ test('a column that only has the name of such numbers keeps its own order', asyn
   expect(await textsOf(`select max(v) from ${renamed}`)).toEqual(['c']);
 });
 
+test('a column of text keeps its order beside numbers in text with the same name', async () => {
+  await odps.pangu.writeFile('/prices.csv', 'id,v\n1,10.50\n2,9.5\n3,100\n');
+  await odps.pangu.writeFile('/codes.csv', 'id,v\n1,9\n2,10\n3,1a\n');
+  const both = "'pangu://test/prices.csv' a join 'pangu://test/codes.csv' b using (id)";
+  expect(await textsOf(`select id from ${both} order by a.v`)).toEqual(['2', '1', '3']);
+  expect(await textsOf(`select id from ${both} order by b.v`)).toEqual(['2', '3', '1']);
+  expect(await textsOf(`select max(a.v), min(b.v) from ${both}`)).toEqual(['100|10']);
+  expect(await textsOf(`select max(price), min(code) from (select a.v as price, b.v as code from ${both})`)).toEqual(['100|10']);
+});
+
 test('months in directories keep their zeros, and can be compared with numbers', async () => {
   for (const month of ['01', '10', '2']) await odps.pangu.writeFile(`/months/month=${month}/a.csv`, 'n\n1\n', { parents: true });
   expect(await textsOf("select month from 'pangu://test/months' order by month")).toEqual(['01', '2', '10']);
