@@ -66,19 +66,30 @@ function firstConflict(
 ): string | undefined {
   for (const read of reads) if (!isDeepStrictEqual(read, present.tables.get(read.id))) return `${read.name}, which this one has read`;
   for (const [id, edit] of tables) if (edit.before && !isCompatible(edit, present.tables.get(id))) return edit.before.name;
-  for (const [id, { name, requiredVersion }] of files) {
+  for (const [id, { name, requiredVersion, columnIds }] of files) {
     const table = present.tables.get(id);
     if (!tables.has(id) && !table) return name;
     if (table && requiredVersion !== undefined && table.version !== requiredVersion) return name;
+    if (table && !hasColumns(table, columnIds)) return name;
   }
   for (const [name, { before }] of schemas) if (!isDeepStrictEqual(before, present.schemas.get(name))) return `the schema ${name}`;
   for (const [name, { before }] of functions) if (!isDeepStrictEqual(before, present.functions.get(name))) return `the function ${name}`;
   return undefined;
 }
 
-/** A new definition fits rows that others have added meanwhile. A drop would lose them. */
-const isCompatible = ({ before, after }: RowEdit<TableRow>, present: TableRow | undefined): boolean =>
-  isDeepStrictEqual(after ? { ...before, version: present?.version } : before, present);
+const hasColumns = ({ columns }: TableRow, ids: readonly number[]): boolean =>
+  ids.every((id) => columns.some((column) => column.id === id));
+
+/** A new definition fits rows that others have added meanwhile. A drop of the table or of a column would lose their values. */
+function isCompatible({ before, after }: RowEdit<TableRow>, present: TableRow | undefined): boolean {
+  const keepsValues =
+    after &&
+    hasColumns(
+      after,
+      before!.columns.map(({ id }) => id),
+    );
+  return isDeepStrictEqual(keepsValues ? { ...before, version: present?.version } : before, present);
+}
 
 async function writeDefinition(tx: Queryable, table: TableRow, version: number): Promise<void> {
   const { id, name, owner, columns, partitionedBy, comment, query } = table;

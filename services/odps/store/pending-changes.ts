@@ -24,6 +24,8 @@ export interface FileChanges {
   readonly replaced: readonly NonNullable<Publication['replaced']>[];
   /** The version that the table must still have at the commit, because the transaction has replaced whatever is in it. */
   readonly requiredVersion: number | undefined;
+  /** The committed columns at its first change. Values in one that is dropped meanwhile would be lost. */
+  readonly columnIds: readonly number[];
 }
 
 /** With the keys of `Snapshot`. */
@@ -60,7 +62,7 @@ export function withEdit<Row>(
 /** @param isExclusive the change conflicts with every other change of the table */
 export function withPublication(
   earlier: FileChanges | undefined,
-  { name, version }: Pick<TableRow, 'name' | 'version'>,
+  { name, version, columnIds }: Pick<TableRow, 'name' | 'version'> & Pick<FileChanges, 'columnIds'>,
   { change, add, remove, replaced }: Publication,
   isExclusive: boolean,
 ): FileChanges {
@@ -72,6 +74,7 @@ export function withPublication(
     remove: [...(earlier?.remove ?? []), ...remove.filter((path) => !own.has(path))],
     replaced: [...(earlier?.replaced ?? []), ...(replaced ? [replaced] : [])],
     requiredVersion: earlier?.requiredVersion ?? (isExclusive ? version : undefined),
+    columnIds: earlier?.columnIds ?? columnIds,
   };
 }
 

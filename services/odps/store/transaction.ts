@@ -186,7 +186,8 @@ export class Transaction {
   async #publish(id: string, publication: Publication): Promise<void> {
     const [table, earlier] = [this.#table(id), this.#pending.files.get(id)];
     const isExclusive = publication.change === 'truncate' || (publication.change === 'overwrite' && this.#isolation === 'serializable');
-    const changes = withPublication(earlier, table, publication, isExclusive);
+    const columnIds = this.#snapshot.tables.get(id)?.columns.map((column) => column.id) ?? [];
+    const changes = withPublication(earlier, { ...table, columnIds }, publication, isExclusive);
     // The commit would fail anyway, so the client is spared the rest of the transaction.
     if (!(await areFilesPresent(this.#db, changes.remove.slice(earlier?.remove.length)))) throw transactionConflict(table.name);
     this.#change({ files: new Map(this.#pending.files).set(id, changes) });

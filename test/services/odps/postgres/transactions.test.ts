@@ -220,6 +220,8 @@ describe('of two transactions', () => {
     ['drop table t', 'insert into t values (3)'],
     ['insert into t values (3)', 'drop table t'],
     ['alter table t add c int', 'alter table t add d text'],
+    ['alter table t add c int; update t set c = n; alter table t drop n', 'insert into t values (3)'],
+    ['insert into t values (3)', 'alter table t add c int; alter table t drop n'],
     ['create table made (a int)', 'alter table u rename to made'],
     ['create schema eu', 'create schema eu'],
     [FUNCTION, FUNCTION],
