@@ -2,8 +2,8 @@
  * Jobs from TypeScript: `job()` makes a job document, and the types are for programs that run as a `module`. A program writes
  * `import type { MapProgram } from 'feitian/sdk'`; no code of Feitian is loaded into it.
  *
- * Keys, values and records are bytes. A program may keep a `Buffer` or a range that it was given: its contents never change. The objects that carry
- * them (`InputRecord`, `Values`) are reused for the next record or key.
+ * Keys, values and records are bytes. A program may keep a record, a `Buffer` or a range that it was given: its contents never change. `Values`
+ * can be read only until `reduce` has returned.
  */
 
 /// <reference types="node" />

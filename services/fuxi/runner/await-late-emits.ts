@@ -9,10 +9,11 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { FuxiError } from '../contract.ts';
 import { assertNoLateEmit, revokeEmit } from './emit.ts';
-import { pendingWork } from './module-work.ts';
+import { longestTimerMs, pendingWork } from './module-work.ts';
 
-/** Outlasts the usual timeouts that a module leaves behind after `Promise.race`. */
 const WAIT_MS_MAX = 60_000;
+/** A timeout that a module leaves behind after `Promise.race` is awaited too, as Node itself would do. */
+const TIMER_MS_MAX = 15 * 60_000;
 /** Each check runs a full garbage collection, so the pauses double. */
 const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 1_000;
@@ -22,7 +23,8 @@ let collectGarbage: (() => void) | undefined;
 /** Call it when the module's last function has returned. Errors: ProgramFailed, and those of `assertNoLateEmit`. */
 export async function awaitLateEmits(waitMsMax = WAIT_MS_MAX): Promise<void> {
   const lease = revokeEmit();
-  const deadlineMs = performance.now() + waitMsMax;
+  const waitMs = waitMsMax + Math.min(longestTimerMs(), TIMER_MS_MAX);
+  const deadlineMs = performance.now() + waitMs;
   await nextTurn();
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {
     assertNoLateEmit();
@@ -31,7 +33,7 @@ export async function awaitLateEmits(waitMsMax = WAIT_MS_MAX): Promise<void> {
     if (performance.now() > deadlineMs)
       throw new FuxiError(
         'ProgramFailed',
-        `the module has returned, but ${waitMsMax / 1_000} s later it still has work that can call emit (${pending.join(', ')}); await that work, and close connections and timers in "finish"`,
+        `the module has returned, but ${Math.round(waitMs / 1_000)} s later it still has work that can call emit (${pending.join(', ')}); await that work, and close connections and timers in "finish"`,
       );
     await sleep(pauseMs);
   }

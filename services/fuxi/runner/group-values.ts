@@ -2,12 +2,25 @@ import { FuxiError } from '../contract.ts';
 import type { Groups } from '../core/groups.ts';
 import type { Values } from '../sdk.d.ts';
 
-/** The values of the current key, as a program sees them. One object serves all keys. */
+/** The values of the current key, as a program sees them. */
 export class GroupValues implements Values, Iterator<Buffer> {
-  readonly #groups: Groups;
+  #open: Groups | undefined;
 
   constructor(groups: Groups) {
-    this.#groups = groups;
+    this.#open = groups;
+  }
+
+  /** Call it before the next key, whose values a late reader would take. */
+  close(): void {
+    this.#open = undefined;
+  }
+
+  get #groups(): Groups {
+    if (this.#open) return this.#open;
+    throw new FuxiError(
+      'ProgramFailed',
+      'the values of a key were read after reduce had returned; await that work, or copy them first with [...values]',
+    );
   }
 
   [Symbol.iterator](): Iterator<Buffer> {

@@ -9,6 +9,9 @@ interface Resource {
   hasRef?(): boolean | undefined;
   /** Of a timer that has fired or was cleared. */
   _destroyed?: boolean;
+  /** Of a timer: its delay, and its interval if it repeats. */
+  _idleTimeout?: number;
+  _repeat?: number | null;
   /** Of a zlib stream, while the thread pool works on it. */
   buffer?: unknown;
   /** Of a crypto job that is not synchronous. */
@@ -43,6 +46,12 @@ export const callRunner = <T>(call: () => T): T => (hook ? inModule.run(false, c
 /** Node's names for the types of pending work, such as `Timeout` or `TCPWRAP`. */
 export function pendingWork(): string[] {
   return [...new Set([...started.values()].filter(isPending).map(({ type }) => type))];
+}
+
+/** The longest delay of a pending timer that fires only once. */
+export function longestTimerMs(): number {
+  const timers = [...started.values()].filter((work) => work.type === 'Timeout' && isPending(work)).map(({ resource }) => resource.deref());
+  return timers.reduce((longest, timer) => Math.max(longest, timer?._repeat ? 0 : (timer?._idleTimeout ?? 0)), 0);
 }
 
 function init(id: number, type: string, _trigger: number, resource: Resource): void {

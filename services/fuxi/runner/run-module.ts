@@ -8,7 +8,6 @@ import { textOfBytes } from '../../tables/client.ts';
 import { FuxiError, type RecordFormat } from '../contract.ts';
 import type { Cursor } from '../core/cursor.ts';
 import { Groups } from '../core/groups.ts';
-import { NO_BYTES } from '../core/memory.ts';
 import { createCutter } from '../core/record-cutter.ts';
 import type { InputRecord, MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { emitTo } from './emit.ts';
@@ -31,17 +30,13 @@ export async function runMap(
   counts: InputCounts,
 ): Promise<void> {
   const emit = emitTo(output);
-  const record = new CutRecord();
   let cutter = createCutter(format);
   await program.setup?.(context);
 
   const cut = async (): Promise<void> => {
     while (cutter.next()) {
       counts.recordsIn++;
-      record.buffer = cutter.buffer;
-      record.start = cutter.start;
-      record.end = cutter.end;
-      const pending = program.map(record, emit, context);
+      const pending = program.map(new CutRecord(cutter.buffer, cutter.start, cutter.end), emit, context);
       if (pending !== undefined) await pending;
       if (output.full) await output.drain();
     }
@@ -72,11 +67,10 @@ export async function runMapOfFiles(
   fileMiBMax: number,
 ): Promise<void> {
   const emit = emitTo(output);
-  const record = new CutRecord();
   await program.setup?.(context);
   for await (const file of wholeFiles(pieces)) {
-    record.buffer = await readWhole(file, fileMiBMax);
-    record.end = record.buffer.length;
+    const bytes = await readWhole(file, fileMiBMax);
+    const record = new CutRecord(bytes, 0, bytes.length);
     counts.recordsIn++;
     counts.bytesIn += record.end;
     const pending = program.map(record, emit, { ...context, input: file.path });
@@ -110,12 +104,13 @@ export async function runReduce(
 ): Promise<void> {
   const emit = emitTo(output);
   const groups = new Groups(cursor);
-  const values = new GroupValues(groups);
   let lookedAtMs = performance.now();
   await program.setup?.(context);
   for (let number = 1; groups.next(); number++) {
+    const values = new GroupValues(groups);
     const pending = program.reduce(view(groups.key, groups.keyStart, groups.keyEnd), values, emit, context);
     if (pending !== undefined) await pending;
+    values.close();
     if (output.full) await output.drain();
     if (number % GROUPS_PER_LOOK === 0 && performance.now() - lookedAtMs > TURN_MS) {
       await nextTurn();
@@ -136,10 +131,17 @@ export async function runSource(program: SourceProgram, output: AttemptOutput, c
   await program.finish?.(emit, context);
 }
 
+/** Each record has an object of its own, because a program may use it after an `await`. */
 export class CutRecord implements InputRecord {
-  buffer: Uint8Array = NO_BYTES;
-  start = 0;
-  end = 0;
+  readonly buffer: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+
+  constructor(buffer: Uint8Array, start: number, end: number) {
+    this.buffer = buffer;
+    this.start = start;
+    this.end = end;
+  }
 
   bytes(): Buffer {
     return view(this.buffer, this.start, this.end);

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
-import type { BatchResult } from '../../../../services/fuxi/contract.ts';
+import { attemptPath, type BatchResult } from '../../../../services/fuxi/contract.ts';
 import { awaitLateEmits } from '../../../../services/fuxi/runner/await-late-emits.ts';
 import { emitTo } from '../../../../services/fuxi/runner/emit.ts';
 import { callModule } from '../../../../services/fuxi/runner/module-work.ts';
@@ -52,6 +52,18 @@ test('the same holds for a plain module that waits only for promises', async () 
   expect(failureOf(await run(body)).message).toMatch(/^emit was called after/);
 });
 
+test('a record stays the same for work that goes on after map has returned', async () => {
+  const program = `const work = [];
+    export const rows = { map(record, emit) { work.push(Promise.resolve().then(() => emit(String(record)))); }, finish: () => Promise.all(work) };`;
+  await Promise.all([node.pangu.writeFile('/later.mjs', program), node.pangu.writeFile('/later.txt', 'a\nb\nc\n')]);
+  const job = await node.job();
+  const splits = await job.splits({ files: ['pangu://test/later.txt'], instances: [[[0, 0, 6]]] });
+  const output = { kind: 'files', directory: await job.directory('t') } as const;
+  const input = { kind: 'files', splits, format: { kind: 'lines' } } as const;
+  okay(await job.run({ task: 't', program: { module: 'pangu://test/later.mjs#rows' }, input, output }));
+  expect(String(await node.pangu.readFile(attemptPath(output.directory, 0, 1)))).toBe('a\nb\nc\n');
+});
+
 test('the emit of an earlier instance fails the job, and does not write to the present output', async () => {
   const { results } = await run(`for (const flush of queue.splice(0)) flush(); queue.push(() => emit('a'));`, 'const queue = [];', [0, 1]);
   expect(results).toMatchObject([
@@ -88,4 +100,11 @@ test('an attempt fails if work that can emit does not end', async () => {
   const timer = callModule(() => setInterval(() => emit('a'), 3_600_000));
   await expect(awaitLateEmits(50)).rejects.toThrow('still has work that can call emit (Timeout)');
   clearInterval(timer);
+});
+
+test('a timeout that could emit is awaited, also beyond the time limit', async () => {
+  let emit: unknown = emitTo(new NoOutput());
+  callModule(() => setTimeout(() => (emit = undefined), 500));
+  await awaitLateEmits(100);
+  expect(emit).toBeUndefined();
 });

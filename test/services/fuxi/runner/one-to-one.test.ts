@@ -12,6 +12,8 @@ beforeAll(async () => {
   await node.pangu.writeFile(
     '/ends.mjs',
     `export const write = { run(emit) { emit('10,paid'); emit('a', 1); emit('b\\tc'); } };
+     const kept = [];
+     export const late = { reduce(key, values) { kept.push(values); }, finish() { for (const values of kept) [...values]; } };
      export const read = { reduce(key, values, emit) { for (const value of values) emit(JSON.stringify([String(key), String(value)])); } };`,
   );
 });
@@ -53,6 +55,12 @@ test('a command reads the bytes that another one wrote', async () => {
 test('a module beside that command gets keys and values without line ends', async () => {
   const read = await through({ command: ['printf', 'a\\t\\nb\\t1\\r\\nc'] }, CAT, { module: 'pangu://test/ends.mjs#read' });
   expect(read).toEqual(['a\t\nb\t1\r\nc\n', '["a",""]\n["b","1"]\n["c",""]\n']);
+});
+
+test('a module that reads values after their reduce has returned fails', async () => {
+  await expect(through({ command: ['echo', 'a'] }, { module: 'pangu://test/ends.mjs#late' })).rejects.toThrow(
+    /read after reduce had returned/,
+  );
 });
 
 test.each<[string, Program, string]>([
