@@ -48,7 +48,7 @@ export interface JobRunsPort {
   /** The runs that have ended since then in a way that leaves them no time for a record. */
   abruptEnds(sinceMs: number): AsyncIterable<{ runId: string; read(): Promise<JobRecord> }>;
   /** The schedule that `feitian job` has made for a name, with the runs that wait in it. */
-  scheduleOf(name: string): Promise<(Pick<JobRecord, 'quotaGroup' | 'schedule'> & { queued: LedgerRun[] }) | undefined>;
+  scheduleOf(name: string): Promise<(Pick<JobRecord, 'quotaGroup' | 'schedule' | 'parameters'> & { queued: LedgerRun[] }) | undefined>;
 }
 
 export const earlierJobSchema = z.object({

@@ -31,6 +31,6 @@ export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request:
   const other = all[0]?.quotaGroup;
   if (runs.length === 0 && other !== undefined)
     return { why: `it has no run in the group ${group}; if the job of the group ${other} is meant, write ${other}/${name}` };
-  const schedule = group === undefined || scheduled?.quotaGroup === group ? scheduled?.schedule : undefined;
-  return judgeSpan(runs, { span, parameters, schedule });
+  const own = group === undefined || scheduled?.quotaGroup === group ? scheduled : undefined;
+  return judgeSpan(runs, { span, parameters, schedule: own?.schedule, scheduled: own?.parameters });
 }

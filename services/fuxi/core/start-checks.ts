@@ -56,7 +56,9 @@ export function scheduleNotes(document: Fields, schedule: ScheduleFields, planne
   const [skipped] = timetable.skippedDates(nowMs, nowMs + YEAR_MS);
   const { timezone } = document;
   const differs = timezone !== undefined && schedule.timezone !== undefined && timezone !== schedule.timezone;
+  const lacksVariables = !isDated(document) && /FEITIAN_(DATE|HOUR)/.test(JSON.stringify(document));
   return [
+    ...(lacksVariables ? ['FEITIAN_DATE and FEITIAN_HOUR are not set; to get them, add a "timezone" to the document'] : []),
     ...(differs ? [`its date is that of ${timezone}, as its document says, but its schedule has the time zone ${schedule.timezone}`] : []),
     ...(skipped
       ? [`its schedule will leave out the run of ${skipped}, a time that the clock skips; one from "feitian job apply" would not`]

@@ -4,7 +4,7 @@
  *  1. Each period that its schedule has within the span needs a run.
  *  2. Of the runs of a period, the one that ended last counts, however it was started.
  *  3. While a run is under way or queued in a backfill, its output is about to change, so nothing counts.
- *  4. This holds for each set of parameters with which it has run in the span.
+ *  4. This holds for each set of parameters with which it has run in the span, and for those of its schedule.
  */
 import { parseCron } from '../../base/cron.ts';
 import { dateOf, Timetable } from '../../base/timetable.ts';
@@ -19,6 +19,8 @@ export interface Question {
   parameters: Parameters;
   /** The job's schedule today, for runs that have recorded none. */
   schedule?: string | undefined;
+  /** The parameters of that schedule. Their runs are needed also if only other values have run. */
+  scheduled?: Parameters | undefined;
 }
 
 /** Either a run that has succeeded, or what is in the way. */
@@ -32,7 +34,7 @@ const hasEnded = ({ outcome }: LedgerRun): boolean => outcome !== 'running' && o
 const agree = (a: Parameters, b: Parameters): boolean => Object.keys(a).every((name) => !Object.hasOwn(b, name) || a[name] === b[name]);
 
 /** @param all the runs of one job of one group whose date is on the days of the span */
-export function judgeSpan(all: readonly LedgerRun[], { span, parameters, schedule }: Question): Answer {
+export function judgeSpan(all: readonly LedgerRun[], { span, parameters, schedule, scheduled }: Question): Answer {
   const runs = all.filter((run) => agree(run.parameters, parameters)).sort((a, b) => b.atMs - a.atMs);
   const ended = runs.filter(hasEnded);
   const periods = periodsOf(span, ended, ended.find((run) => run.schedule)?.schedule ?? schedule);
@@ -43,7 +45,11 @@ export function judgeSpan(all: readonly LedgerRun[], { span, parameters, schedul
   if (open) return { why: `${open.workflowId} has not ended` };
 
   const counted = ended.filter(counts);
-  const sets = new Map(counted.map((run) => [JSON.stringify(Object.entries(run.parameters).sort()), run.parameters]));
+  const needed = [
+    ...counted.map((run) => run.parameters),
+    ...(scheduled && counted.length > 0 && agree(scheduled, parameters) ? [scheduled] : []),
+  ];
+  const sets = new Map(needed.map((values) => [JSON.stringify(Object.entries(values).sort()), values]));
   let last: LedgerRun | undefined;
   for (const values of sets.values()) {
     const byPeriod = new Map<string, LedgerRun[]>([...periods.wanted].map((period) => [period, []]));

@@ -6,12 +6,18 @@ import type { LedgerRun } from '../../../../services/shennong/jobs-contract.ts';
 type Given = [date: string, outcome?: LedgerRun['outcome'], parameters?: Record<string, string>];
 
 /** The runs are given in the order in which they end. @returns the id of the run that counts, or what is in the way */
-function judged(cron: string | undefined, span: string, given: Given[], parameters = {}): string | undefined {
+function judged(
+  cron: string | undefined,
+  span: string,
+  given: Given[],
+  parameters = {},
+  scheduled?: Record<string, string>,
+): string | undefined {
   const runs = given.map(([date, outcome = 'done', values = {}], i) => ({
     ...identityOf({ date, parameters: values, timezone: 'Europe/Berlin', schedule: cron && { cron } }, { plannedMs: 0, hasParent: false }),
     ...{ workflowId: `run-${i}`, runId: String(i), outcome, atMs: i },
   }));
-  const answer = judgeSpan(runs, { span, parameters });
+  const answer = judgeSpan(runs, { span, parameters, scheduled });
   return 'run' in answer ? answer.run.workflowId : answer.why;
 }
 
@@ -27,6 +33,12 @@ test('a span needs each period of the schedule', () => {
   expect(judged('15 2 * * 1', '2025-02', [['2025-02-03'], ['2025-02-10'], ['2025-02-17'], ['2025-02-24']])).toBe('run-3');
   expect(judged('5 * * * *', '2025-02-01', hoursOf('2025-02-01').slice(1))).toBe('it has no run for 2025-02-01T00');
   expect(judged('*/30 * * * *', '2025-02-01T03', [['2025-02-01T03:30']])).toBe('it has no run for 2025-02-01T03:00');
+});
+
+test('a run with other parameters does not stand for that of the schedule', () => {
+  const [eu, us] = [{ region: 'eu' }, { region: 'us' }];
+  expect(judged('15 2 * * *', '2025-02-01', february(1, us), {}, eu)).toBe('it has no run with region=eu for 2025-02-01');
+  expect(judged('15 2 * * *', '2025-02-01', february(1, us), us, eu)).toBe('run-0');
 });
 
 test('an hour that the clock skips is no period', () => {
