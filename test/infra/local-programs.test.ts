@@ -95,6 +95,8 @@ describe('programs beside a job document', () => {
     ['p.mjs', `readFileSync(\`rules/\${name}.txt\`); readdirSync('./plugins/')`, ['plugins/one.py', ...RULES, 'stop-de.txt']],
     ['p.sh', 'cat "$(dirname "$0")"/rules/*.txt', RULES],
     ['p.sh', 'find rules -type f', ALL_RULES],
+    ['p.sh', "find . -name '*.csv'", ['rules/old/c.csv']],
+    ['p.py', "Path(__file__).parent.rglob('*.csv')", ['rules/old/c.csv']],
     ['p.py', "def f(*t, rules): return rules*t + open(f'{t}.txt') + '*' + '.*v' + '.feitian' + '../*.txt'", []],
     ['p.sh', 'mkdir rules\ncd rules', []],
   ])('%s with %s gets the files that it could find', async (name, text, sent) => {
@@ -121,6 +123,14 @@ describe('programs beside a job document', () => {
         'map.py lists its own directory, but only the files that it names are sent',
       ],
     });
+  });
+
+  test.each([
+    ['Path(__file__).parent.iterdir()', 'lists its own directory'],
+    ["open(f'{language}.words')", 'computes names such as *.words'],
+  ])('there is a warning for %s', async (text, warning) => {
+    await write({ 'map.py': text, 'de.words': '' });
+    expect((await pack({ map: { run: { command: ['python3', 'map.py'] } } })).warnings).toEqual([expect.stringContaining(warning)]);
   });
 
   test('a package can be a local directory; the files of a cluster stay out of it', async () => {

@@ -7,6 +7,10 @@ const QUOTED = /(["'`])([^"'`\n]{1,255})\1/g;
 const PLACEHOLDER = /\$?\{[^{},]*\}|\$\w+|%\d*[sd]/g;
 const CREATES_DIRECTORY = /mkdir|makedirs/i;
 const LISTS_OWN_DIRECTORY = /\b(listdir|scandir|walk|readdir(Sync)?|glob)\(\s*(["'`](\.\/?|\*)["'`]|__dirname)?\s*[,)]/;
+const ITERATES_OWN_DIRECTORY = /(\.parent|\bcwd\(\)|\bPath\((["']\.["'])?\)|^[^"'\n]*\b[A-Z_]+)\.iterdir\(\)/m;
+/** Python's `rglob` and the command `find` look in all subdirectories. */
+const RECURSIVE = /\brglob\(\s*["']([^"'/]+)["']|\bfind\s.*?-i?name\s+["']?([^\s"'/]+)/g;
+const COMPUTED_NAME = /["'`]\$?\{[^{},]*\}(\.\w{1,8})["'`]/g;
 
 export const hasWildcard = (name: string): boolean => /[*?[{]/.test(name);
 
@@ -20,12 +24,16 @@ export function mentionedPatterns(text: string, isShell: boolean): string[] {
   return [...new Set(lines.flatMap((line) => patternsOf(line, isShell)))].filter((pattern) => !created.has(pattern));
 }
 
-export const listsOwnDirectory = (text: string): boolean => LISTS_OWN_DIRECTORY.test(text);
+export const listsOwnDirectory = (text: string): boolean => LISTS_OWN_DIRECTORY.test(text) || ITERATES_OWN_DIRECTORY.test(text);
+
+/** Patterns for names such as `{language}.json`, which could be any file with that ending. */
+export const computedNames = (text: string): string[] => [...new Set([...text.matchAll(COMPUTED_NAME)].map((match) => `*${match[1]}`))];
 
 function patternsOf(line: string, isShell: boolean): string[] {
   const quoted = [...line.matchAll(QUOTED)].map((match) => match[2]!);
   const words = (line.match(WORD) ?? []).filter((word) => word.length < 256 && (isShell || /[/*]/.test(word)));
-  return [...quoted, ...words].flatMap((word) => patternOf(word) ?? []);
+  const recursive = [...line.matchAll(RECURSIVE)].map((match) => `**/${match[1] ?? match[2]}`);
+  return [...quoted, ...words, ...recursive].flatMap((word) => patternOf(word) ?? []);
 }
 
 function patternOf(word: string): string | undefined {

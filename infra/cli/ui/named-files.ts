@@ -8,7 +8,7 @@ import { delimiter, dirname, extname, join } from 'node:path';
 import { insidePath } from '../../../services/base/inside-path.ts';
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import { fileAt, matchingFiles } from './matching-files.ts';
-import { listsOwnDirectory, mentionedPatterns } from './mentioned-patterns.ts';
+import { computedNames, listsOwnDirectory, mentionedPatterns } from './mentioned-patterns.ts';
 
 /** A larger file is data, or generated. */
 const SCRIPT_BYTES_MAX = 256 * 1024;
@@ -37,6 +37,8 @@ export async function namedFiles(
   /** Files whose text can name other files. */
   const sources = new Set<string>();
   const patterns = new Set<string>();
+  /** Patterns that are too wide to be sent, with the program that has each. */
+  const computed = new Map<string, string>();
   const warnings: string[] = [];
   const add = (path: string, { size, mode }: Stats, isSource: boolean): void => {
     found.set(path, { path, kind: 'file', bytes: size, executable: (mode & 0o100) !== 0 });
@@ -60,6 +62,7 @@ export async function namedFiles(
   const scan = (text: string, { name, from, end, isShell }: { name: string; from: string[]; end: string; isShell: boolean }): void => {
     for (const word of wordsOf(text)) for (const each of from) addNamed(word, each, end);
     for (const mention of mentionedPatterns(text, isShell)) for (const each of from) addMatching(mention, each);
+    for (const pattern of computedNames(text)) computed.set(join(from[0]!, pattern), name);
     if (listsOwnDirectory(text)) warnings.push(`${name} lists its own directory, but only the files that it names are sent`);
   };
 
@@ -72,6 +75,9 @@ export async function namedFiles(
     const isShell = /\.(ba)?sh$/.test(path) || SHELL_SCRIPT.test(text);
     scan(text, { name: path, from: [...new Set([dirname(path), '.'])], end: extname(path), isShell });
   }
+  for (const [pattern, name] of computed)
+    if (fewMatchingFiles(directory, pattern)?.some(({ path }) => !found.has(path)) ?? true)
+      warnings.push(`${name} computes names such as ${pattern}, but only the files that it names are sent`);
   return { files: [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1)), warnings };
 }
 
