@@ -8,6 +8,7 @@ import { textNote } from '../../tables/client.ts';
 import type { TableColumn } from '../../tables/contract.ts';
 import { queryProblem } from './check-query.ts';
 import { duckDbMessage, quoted, quotedName } from './database.ts';
+import { wantsText } from './text-uses.ts';
 
 export interface TypedTable {
   name: string;
@@ -44,12 +45,20 @@ export async function chooseTypes(
     }
     return queryProblem(connection, sql, forTask);
   };
-  const fits = async (): Promise<boolean> => (await bind()) === undefined && (choices.length === 0 || (await converts(connection, sql)));
+  const regional = columns.filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
+  const isText = regional.length > 0 ? await wantsText(connection, texts) : () => true;
+  const numbers = regional.filter(({ name }) => !isText(name));
+  const hasChoices = choices.length + numbers.length > 0;
+  const fits = async (): Promise<boolean> => (await bind()) === undefined && (!hasChoices || (await converts(connection, sql)));
 
-  if (await fits()) return undefined;
-  // A query may convert a regional spelling by itself, and then it needs that column as text.
   const plain = choices.filter(({ alsoWritten }) => !alsoWritten);
-  if (!(await needTypes(plain, fits)) && plain.length < choices.length) await needTypes(choices, fits);
+  const wanted = choices.filter((column) => !numbers.includes(column));
+  if (regional.length === 0 && (await fits())) return undefined;
+  await withFewestAsText(numbers, numbers.filter(isNamed), [
+    async () => (await fits()) || (await needTypes(plain, fits)) || (wanted.length > plain.length && (await needTypes(wanted, fits))),
+    // A cast of the sample value can fail where those of the real values do not.
+    async () => (await bind()) === undefined,
+  ]);
   const problem = await bind();
   if (problem === undefined) return undefined;
   const suspects = columns.filter((column) => isNamed(column) && column.because && !column.also).slice(0, REASONS_MAX);
@@ -58,20 +67,40 @@ export async function chooseTypes(
   return { problem, ...(cause ? { cause } : {}), reasons };
 }
 
+/** Gives regional columns their numbers. A query may convert such a spelling by itself, and then it needs that column as text. @param checks the best first */
+async function withFewestAsText(
+  numbers: readonly TableColumn[],
+  named: readonly TableColumn[],
+  checks: (() => Promise<boolean>)[],
+): Promise<void> {
+  const keepAsText = (texts: readonly TableColumn[]): void => {
+    for (const column of numbers) (texts.includes(column) ? leave : need)(column);
+  };
+  for (const works of checks)
+    for (const texts of [[], ...named.map((column) => [column]), ...(named.length > 1 ? [named] : [])]) {
+      keepAsText(texts);
+      if (await works()) return;
+    }
+  keepAsText([]);
+}
+
+function leave(column: TableColumn, type = 'VARCHAR'): void {
+  column.type = type;
+  delete column.isNeeded;
+  delete column.written;
+}
+
+function need(column: TableColumn): void {
+  Object.assign(column, { type: column.also, isNeeded: true }, column.alsoWritten && { written: column.alsoWritten });
+}
+
 /** Gives as few columns their other type as the query needs. @returns whether it fits then */
 async function needTypes(choices: readonly TableColumn[], fits: () => Promise<boolean>): Promise<boolean> {
   const types = new Map(choices.map((column) => [column, column.type]));
-  const need = (column: TableColumn): void =>
-    void Object.assign(column, { type: column.also, isNeeded: true }, column.alsoWritten && { written: column.alsoWritten });
-  const leave = (column: TableColumn): void => {
-    column.type = types.get(column)!;
-    delete column.isNeeded;
-    delete column.written;
-  };
   for (const column of choices) need(column);
   const isHelped = choices.length > 0 && (await fits());
   for (const column of choices) {
-    leave(column);
+    leave(column, types.get(column));
     if (isHelped && !(await fits())) need(column);
   }
   return isHelped;

@@ -2,7 +2,7 @@
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
 import { inGivenSpelling } from './given-spelling.ts';
-import { exampleIn, spellingNote } from './other-spellings.ts';
+import { AMBIGUOUS_POINTS, exampleIn, spellingNote } from './other-spellings.ts';
 import { sqlName } from './sql-name.ts';
 
 export interface FoundColumn {
@@ -75,15 +75,11 @@ function spelledColumn(name: string, { isText, example, spellings }: ColumnKinds
   return { name, type: 'VARCHAR', also: numbers.type, alsoWritten: numbers.spelling, because: example };
 }
 
-const AMBIGUOUS_POINTS = 'its points, which can separate thousands or decimals in a table with decimal commas';
-
 function noteOnText({ name, because, alsoWritten }: TableColumn, { before }: ColumnKinds): string | undefined {
   if (because === undefined) return undefined;
-  if (because === AMBIGUOUS_POINTS)
-    return `${name}: text, because of ${because}; to compare it, write replace(${sqlName(name)}, '.', '')::double or ${sqlName(name)}::double`;
   if (!alsoWritten) return spellingNote(name, because, before);
   const separator = alsoWritten.decimal === ',' ? 'comma' : 'point';
-  return `${name}: text such as "${exampleIn(because)}"; a query that calculates with it or sorts it gets numbers with a decimal ${separator}`;
+  return `${name}: numbers with a decimal ${separator}, such as "${exampleIn(because)}"; a query that only selects them gets the text as it is written`;
 }
 
 const castOf = ({ name, also = '' }: TableColumn): string =>

@@ -62,6 +62,7 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
   }
   const { columns, notes: ofColumns } = csvColumns(table.list(), new Set(looks.map(({ start }) => start.syntax.delimiter)), options);
   const sparse = looks.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
+  const lines = looks.reduce((most, { start }) => Math.max(most, start.titles), 0);
   const second = looks.find(({ secondHeader }) => secondHeader !== undefined);
   const western = looks.filter(({ encoding }) => encoding).map(({ path }) => path);
   const notes = [
@@ -71,7 +72,9 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
     ...(second
       ? [`row ${second.secondHeader} of ${second.path} looks like a second header, and is read as data; two tables need a file each`]
       : []),
-    ...(titled.length > 0 ? [`what stands above the table in ${listOf(titled)} is left out`] : []),
+    ...(titled.length > 0
+      ? [`what stands above the table in ${listOf(titled)} is left out${lines > 1 ? `, up to ${lines} lines` : ''}`]
+      : []),
     ...(parts.length > 0 ? [`${someOf(parts)} no header, and ${verb(parts)} read with that of ${header!.path}`] : []),
     ...(guessed.length > 0
       ? [`nothing shows that the first row of ${listOf(guessed)} is a header, so it is data; if it is one, set "header": true in "table"`]

@@ -23,11 +23,16 @@ interface Meaning {
 /** What people write where a value is missing, or in front of a sum. */
 const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?.]+|(grand |sub)?total:?|sum|summe|gesamt|合计|总计)$/i;
 
+/** Stands in the place of an example, for a column such as `1.000`. */
+export const AMBIGUOUS_POINTS = 'its points, which can separate thousands or decimals in a table with decimal commas';
+const POINTS: Meaning = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
+
 /**
  * @param because a value of the column, and where it is: `"1,5" in /a.csv, row 2`
  * @param before the type of the values above it
  */
 export function spellingNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
+  if (because === AMBIGUOUS_POINTS) return `${column}: text, because of ${because}; to compare it, write ${waysOf(column, POINTS)}`;
   const value = exampleIn(because);
   const meaning = dateIn(value) ?? numberIn(value) ?? (before && NO_VALUE.test(value) ? wordAmong(because, before) : undefined);
   if (!meaning) return undefined;
@@ -39,6 +44,7 @@ export function textNote({ name, because = '' }: TableColumn, wanted: 'DOUBLE' |
   const value = exampleIn(because);
   const meaning = dateIn(value) ?? numberIn(value);
   const cause = `${name} is text because of ${because}`;
+  if (because === AMBIGUOUS_POINTS) return `${cause}; write ${waysOf(name, POINTS)}`;
   if (meaning) return `${cause}, which ${meaning.is}; write ${waysOf(name, meaning)}`;
   return NO_VALUE.test(value) ? `${cause}; to read it as null, write ${waysOf(name, wordAmong(because, wanted))}` : cause;
 }

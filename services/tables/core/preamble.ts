@@ -12,7 +12,7 @@ export interface FirstRow {
   isBelowBlank: boolean;
 }
 
-const filled = ({ cells }: FirstRow): string[] => cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
+const filled = ({ cells }: Pick<FirstRow, 'cells'>): string[] => cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
 
 /** @returns how many rows are above the header of a table with `width` columns */
 export function preambleRows(rows: readonly FirstRow[], width: number, named: ReadonlySet<string>): number {
@@ -23,6 +23,7 @@ export function preambleRows(rows: readonly FirstRow[], width: number, named: Re
   const most = Math.max(0, ...fitting.map((row) => filled(row).length));
   if (most < 2) return 0;
 
+  if (rows[1]?.cells.length === width && canBeHeader(1) && isSentence(rows[0]!, rows[1], named)) return 1;
   const header = rows.findIndex((row) => row.cells.length === width && filled(row).length === most);
   if (canBeHeader(header) && arePlainLines(rows.slice(0, header), rows[header]!, below(header), named)) return header;
   // Lines with text in one cell are a title above any header.
@@ -35,14 +36,35 @@ function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: read
   const names = filled(header);
   const lines = above.filter((row) => filled(row).length > 1);
   if (lines.some((row) => filled(row).length >= names.length || row.cells[0]!.trim() === '' || isValue(row.cells[0]!))) return false;
-  // A header that lacks some names is still the header.
-  if (lines.some((row) => row.cells.length === header.cells.length && filled(row).length > 2 && !header.isBelowBlank)) return false;
-  const isName = (cell: string): boolean => isColumnName(cell) || named.has(cell.toLowerCase());
+  // Lines as wide as the table can be its header and rows with empty cells.
+  const widest = Math.max(...lines.map((row) => filled(row).length));
+  const isApart = header.isBelowBlank || lines.every((row) => row.cells[0]!.trim().endsWith(':'));
+  const isWider = 2 * below.filter((cells) => filled({ cells }).length > widest).length > below.length;
+  if (lines.some((row) => row.cells.length === header.cells.length) && !(isApart && isWider)) return false;
+  const isName = namesIn(named);
   const [first, ...others] = lines.map(filled);
-  if (!first || first.every((cell) => isName(cell) || names.includes(cell)) || namesNumbers(first, others)) return false;
+  if (!first || first.every((cell) => isName(cell) || names.includes(cell)) || (namesNumbers(first, others) && !isSummary(lines, header)))
+    return false;
   if (names.some(isValue)) return false;
   return header.isBelowBlank || namesTypedValues(header.cells, below) || 2 * names.filter(isName).length >= names.length;
 }
+
+const namesIn =
+  (named: ReadonlySet<string>) =>
+  (cell: string): boolean =>
+    isColumnName(cell) || named.has(cell.toLowerCase());
+
+/** A title such as `Sales, March 2026` has a space after each comma, unlike the header below it. */
+function isSentence(title: FirstRow, header: FirstRow, named: ReadonlySet<string>): boolean {
+  const isSpaced = ({ cells }: FirstRow): boolean => cells.length > 1 && cells.slice(1).every((cell) => /^ \S/.test(cell));
+  const [isName, names] = [namesIn(named), filled(header)];
+  const hasNames = 2 * names.filter(isName).length >= names.length && !names.some(isValue);
+  return isSpaced(title) && !isSpaced(header) && hasNames && !filled(title).every((cell) => isName(cell) || isValue(cell));
+}
+
+/** Banks put the opening and closing balance above the bookings. */
+const isSummary = (lines: readonly FirstRow[], header: FirstRow): boolean =>
+  header.isBelowBlank && lines.some(({ cells }) => /balance|saldo|kontostand|solde/i.test(cells[0]!));
 
 /** Such lines are a small table of their own. */
 const namesNumbers = (first: readonly string[], others: readonly string[][]): boolean =>

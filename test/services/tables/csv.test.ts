@@ -64,6 +64,13 @@ describe('the table', () => {
   const BOOKINGS = 'Buchungstag;Gegenkonto;Zweck;Umsatz\n01.02.2026;Stadtwerke;Strom;-1.234,50\n02.02.2026;Verlag;Honorar;80,00\n';
   test.each([
     ['a title with a comma', 'Sales, March 2026\nid,city,n\n1,Ulm,2\n2,Bonn,3\n', 'id city n'],
+    ['such a title that is as wide as the table', 'Sales report, March 2026\ncity,amount\nUlm,10.5\nRome,2.5\n', 'city amount'],
+    ['such a title that is wider', 'Sales, March 2026, all regions\ncity,amount\nUlm,10.5\nRome,2.5\n', 'city amount'],
+    [
+      'a summary of balances',
+      'Description,,Summary\nOpening balance,,"1,000.00"\nClosing balance,,990.00\n\nDate,Description,Amount,Balance\n01/02/2026,Tea,-10.00,990.00\n',
+      'Date Description',
+    ],
     ['such a title, and has only text', 'Staff, all sites\nname,city,phone\nAnn,Ulm,none\n', 'name city phone'],
     ['the lines about an account', `Konto:;DE02 1203\nZeitraum:;Februar\nSaldo:;1.000,00 EUR\n\n${BOOKINGS}`, 'Buchungstag'],
     ['more such lines than it has rows', `Name;Ann Lee\nVon;01.02.2026\nBis;28.02.2026\nSaldo;5,00\nArt;Giro\n${BOOKINGS}`, 'Buchungstag'],
@@ -71,14 +78,20 @@ describe('the table', () => {
   ])('begins below %s, and says so', async (_, text, names) => {
     const { columns, notes } = await readingOf([text]);
     expect(columns.map(({ name }) => name).join(' ')).toMatch(new RegExp(`^${names}`));
-    expect(notes![0]).toBe('what stands above the table in /in/0 is left out');
+    expect(notes![0]).toMatch(/^what stands above the table in \/in\/0 is left out(, up to [35] lines)?$/);
   });
 
   test.each([
     ['a header that lacks a name', 'name,city\nAnn,Ulm,customer\nBob,Bonn,7\nEve,Rome,8\n'],
     ['a small table above a wider one', 'Filiale,Umsatz\nNord,5\nOst,7\n\nid,city,n\n1,Ulm,2\n2,Bonn,3\n3,Rome,4\n'],
+    ['a header with spaces that lacks a name', 'Artikel, Preis\nSchraube,tbd,x\nMutter,5,y\nNiet,6,z\n'],
     ['a short first row', '7,Ann\nBob,Ulm,none given\n8,Bonn,3\n9,Rome,4\n'],
   ])('does not take %s for a title', (_, text) => expect(readingOf([text])).rejects.toThrow(/row 1: it has 2 cells/));
+
+  test.each(['Ann,5,\nBob,7,\nCy,open,note\nDi,8,1\nEd,9,2\n', 'product,Q1 2024,\napple,5,\npear,tbd,ask\nkiwi,8,\nmango,9,\n'])(
+    'keeps first rows that have empty cells: %j',
+    async (text) => expect((await readingOf([text])).forms![0]!.skip).toBe(0),
+  );
 
   test('has one column for each name, in all files', async () => {
     expect(await columnsOf(['id,City\n1,Ulm\n', 'city;zip;id\nBonn;07;2.5\n'])).toEqual([

@@ -1,13 +1,15 @@
 import { quotedName } from '../../../fuxi/client.ts';
+import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
 import { givenColumns } from '../../core/given-columns.ts';
 import { replacedPartitions } from '../../core/replaced-partitions.ts';
-import { findColumn } from '../../core/table-columns.ts';
+import { findColumn, type TableColumn } from '../../core/table-columns.ts';
 import { columnsOfParameters, valuesQuery } from '../../core/values-query.ts';
 import type { Publication } from '../../store/publish.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
 import { checkValues } from '../check-values.ts';
+import type { OpenQuery } from '../open-query.ts';
 import { withColumnTypes } from '../parameter-types.ts';
 import { notesOf, RESULT } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
@@ -56,12 +58,25 @@ export async function insertRows(context: ChangeContext, change: Omit<Insert, 'q
       const query = await runs.run(values, signal);
       // A query that reads the table replaces the state that it has read, and not a later one.
       const table = query.stored.find(({ id }) => id === found.id) ?? found;
+      refuseRegionalText(query, given(table, query));
       const add = await store.store(table.id, await saveResult(query, table, given(table, query), fixed), signal);
       await store.publish(table.id, change.overwrites ? replacement(table, change, fixed, add) : { change: 'insert', add, remove: [] });
       await context.close(query);
       return { command: 'INSERT', changed: countRows(add), notes: notesOf(query) };
     },
   };
+}
+
+/** A cast would read `1.000` as one. */
+function refuseRegionalText({ columns, tables }: OpenQuery, targets: readonly TableColumn[]): void {
+  const texts = tables.flatMap((table) => table.columns).filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
+  for (const [i, { name }] of columns.entries()) {
+    const text = texts.find((each) => each.name.toLowerCase() === name.toLowerCase());
+    if (text && String(columns[i]!.type) === 'VARCHAR' && targets[i]!.type !== 'VARCHAR')
+      throw new SqlError('InvalidSql', `${name} is text with regional numbers here, which the column ${targets[i]!.name} would misread`, {
+        details: { hint: `Select ${quotedName(name)}::${text.also}, or use copy … from.` },
+      });
+  }
 }
 
 /** The values in `partition (day = '2026-01-01')`, by the ids of the columns. */

@@ -222,7 +222,7 @@ describe('a column of text', () => {
   test('with decimal commas is summed and sorted', async () => {
     const input = () => files('csv', 'id;v\n1;999,5\n2;1.234,25\n');
     expect(await textOf('select sum(v) from input', { input: input() })).toBe('2233.75\n');
-    expect(await textOf('select v from input order by v desc limit 1', { input: input() })).toBe('1.234,25\n');
+    expect(await textOf('select v from input order by v desc limit 1', { input: input() })).toBe('1234.25\n');
   });
 
   test('finds a long id among other numbers', async () => {

@@ -157,10 +157,16 @@ describe('regional numbers', () => {
         'select sum(amount), min(amount), count(*) filter (amount > 1000) from ?',
         'select id from ? order by amount desc, id',
         'select id, rank() over (order by amount) from ? order by id',
+        'from ? order by 2, 1',
+        'with x as (select amount as a from ?) select max(a) from x',
+        "select arg_max(id, amount), max(try_cast(amount as double)), count(*) filter (amount > '100') from ?",
+        'select id % 3, max(amount) from ? group by 1 order by 2',
+        'select amount::double from ? where id = 7',
+        'select max(b) from (from ?) t(a, b)',
       ])
         expect((await ask(query.replace('?', regional))).rows).toEqual((await ask(query.replace('?', plain))).rows);
       expect((await ask(`select amount from ${regional} order by id`)).rows).toEqual(spelled);
-      expect((await ask(`select max(amount) from ${regional}`)).rows).toEqual([spelled[amounts.indexOf(Math.max(...amounts))]]);
+      expect((await ask(`select amount from ${regional} where amount = '${spelled[0]!.replaceAll("'", "''")}'`)).rows[0]).toBe(spelled[0]);
     },
   );
 
@@ -173,6 +179,14 @@ describe('regional numbers', () => {
 
   test('can still be converted by the query', async () => {
     expect((await ask(`select max(replace(weight, ',', '.')), sum(size) from ${await saved(STOCK)}`)).rows).toEqual(['3|5']);
+  });
+
+  test('are not inserted as text into a column of numbers', async () => {
+    const path = await saved('id;amount\n1;1.234,5\n2;1.000\n');
+    await ask('create table paid (id int, amount double)');
+    const { details } = await ask(`insert into paid from ${path} where id = 2`).catch((error) => error);
+    await ask(`insert into paid select id, ${/Select (.*), or/.exec(details.hint)![1]} from ${path} where id = 2`);
+    expect((await ask('from paid')).rows).toEqual(['2|1000']);
   });
 
   test('are not guessed where files are written in different ways', async () => {
@@ -223,7 +237,7 @@ describe('each piece of advice can be run', () => {
   test('for points that may separate thousands', async () => {
     const path = await saved('price;pieces\n1,5;1.000\n2;2.500\n');
     const note = (await ask(`from ${path}`)).notes.split('\n').find((each) => each.startsWith('pieces'))!;
-    await expect(ask(`select sum(pieces) from ${path}`)).rejects.toThrow(/pieces is text because of its points/);
+    await expect(ask(`select sum(pieces) from ${path}`)).rejects.toThrow(/pieces is text because of its points.*write replace/);
     const sums = await Promise.all(adviceIn(note).map((way) => ask(`select sum(${way}) from ${path}`)));
     expect(sums.map(({ rows }) => rows)).toEqual([['3500'], ['3.5']]);
   });
