@@ -23,6 +23,7 @@ const STATES_BY_CLASS: readonly (readonly [RegExp, string])[] = [
   [/^Parser Error/i, SQL_STATES.syntaxError],
   [/^Conversion Error|^Could not convert|^Type .* can't be cast/i, SQL_STATES.invalidText],
   [/^Out of Range Error/i, SQL_STATES.outOfRange],
+  [/^Invalid Input Error: set_config can't change/, SQL_STATES.featureNotSupported],
   [/^Invalid Input Error/i, '22023'],
 ];
 
@@ -38,7 +39,6 @@ const STATES_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [/Duplicate key|violates (unique|primary key)/i, '23505'],
   [/NOT NULL constraint/i, '23502'],
   [/^Constraint Error/i, '23000'],
-  [/set_config can't change/, SQL_STATES.featureNotSupported],
   [/^Out of Memory/i, '53200'],
   [/^(INTERRUPT|Interrupt)/, SQL_STATES.queryCancelled],
 ];
