@@ -38,7 +38,7 @@ export async function lookAtCsv(
     else {
       begun = begun.length === 0 ? part : Buffer.concat([begun, part]);
       if (begun.length < wanted) continue;
-      const start = csvStart(begun, false, named, options.delimiter);
+      const start = csvStart(begun, false, named, options);
       // One row can't be compared with others. The next one may be long.
       if (start.rows.length > 1) (scan = new CsvScan(file.path, start)).push(begun.subarray(start.skip));
       else wanted *= 4;
@@ -47,7 +47,7 @@ export async function lookAtCsv(
   }
   const isWhole = bytes < sample.bytes;
   if (!scan) {
-    const start = csvStart(begun, isWhole, named, options.delimiter);
+    const start = csvStart(begun, isWhole, named, options);
     if (start.rows.length === 0) return undefined;
     (scan = new CsvScan(file.path, start)).push(begun.subarray(start.skip));
   }

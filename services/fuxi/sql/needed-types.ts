@@ -8,7 +8,8 @@ import { textNote } from '../../tables/client.ts';
 import type { TableColumn } from '../../tables/contract.ts';
 import { queryProblem } from './check-query.ts';
 import { duckDbMessage, quoted, quotedName } from './database.ts';
-import { wantsText } from './text-uses.ts';
+import { hasNumbersInText } from './numbers-in-text.ts';
+import { regionalUses } from './regional-uses.ts';
 
 export interface TypedTable {
   name: string;
@@ -37,7 +38,7 @@ export async function chooseTypes(
   const words = new Set(texts.join(' ').toLowerCase().match(WORDS));
   const isNamed = ({ name }: TableColumn): boolean => (name.toLowerCase().match(WORDS) ?? []).every((word) => words.has(word));
   const columns = tables.flatMap((table) => table.columns);
-  const choices = columns.filter((column) => column.also !== undefined && !column.isNeeded && isNamed(column));
+  const choices = columns.filter((column) => hasNumbersInText(column) && isNamed(column));
   const bind = async (): Promise<string | undefined> => {
     for (const { name, columns, query } of tables) {
       const row = columns.map((column) => `${someValue(column.type)} as ${quotedName(column.name)}`).join(', ');
@@ -45,20 +46,12 @@ export async function chooseTypes(
     }
     return queryProblem(connection, sql, forTask);
   };
-  const regional = columns.filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
-  const isText = regional.length > 0 ? await wantsText(connection, texts) : () => true;
-  const numbers = regional.filter(({ name }) => !isText(name));
-  const hasChoices = choices.length + numbers.length > 0;
-  const fits = async (): Promise<boolean> => (await bind()) === undefined && (!hasChoices || (await converts(connection, sql)));
+  const fits = async (): Promise<boolean> => (await bind()) === undefined && (choices.length === 0 || (await converts(connection, sql)));
 
-  const plain = choices.filter(({ alsoWritten }) => !alsoWritten);
-  const wanted = choices.filter((column) => !numbers.includes(column));
-  if (regional.length === 0 && (await fits())) return undefined;
-  await withFewestAsText(numbers, numbers.filter(isNamed), [
-    async () => (await fits()) || (await needTypes(plain, fits)) || (wanted.length > plain.length && (await needTypes(wanted, fits))),
-    // A cast of the sample value can fail where those of the real values do not.
-    async () => (await bind()) === undefined,
-  ]);
+  const doubtful = await chooseRegional(connection, texts, columns);
+  if (doubtful) return { problem: await bind().then(() => usedAsBoth(doubtful)), reasons: [] };
+  if (await fits()) return undefined;
+  await needTypes(choices, fits);
   const problem = await bind();
   if (problem === undefined) return undefined;
   const suspects = columns.filter((column) => isNamed(column) && column.because && !column.also).slice(0, REASONS_MAX);
@@ -67,43 +60,38 @@ export async function chooseTypes(
   return { problem, ...(cause ? { cause } : {}), reasons };
 }
 
-/** Gives regional columns their numbers. A query may convert such a spelling by itself, and then it needs that column as text. @param checks the best first */
-async function withFewestAsText(
-  numbers: readonly TableColumn[],
-  named: readonly TableColumn[],
-  checks: (() => Promise<boolean>)[],
-): Promise<void> {
-  const keepAsText = (texts: readonly TableColumn[]): void => {
-    for (const column of numbers) (texts.includes(column) ? leave : need)(column);
-  };
-  for (const works of checks)
-    for (const texts of [[], ...named.map((column) => [column]), ...(named.length > 1 ? [named] : [])]) {
-      keepAsText(texts);
-      if (await works()) return;
-    }
-  keepAsText([]);
+/** Gives columns such as `1.234,50` their numbers, unless the query wants their text. @returns one of which it wants both */
+async function chooseRegional(
+  connection: DuckDBConnection,
+  texts: readonly string[],
+  columns: readonly TableColumn[],
+): Promise<TableColumn | undefined> {
+  const regional = columns.filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
+  if (regional.length === 0) return undefined;
+  const useOf = await regionalUses(connection, texts);
+  for (const column of regional)
+    if (useOf(column.name) === 'numbers') Object.assign(column, { type: column.also, written: column.alsoWritten, isNeeded: true });
+  return regional.find(({ name }) => useOf(name) === 'both');
 }
 
-function leave(column: TableColumn, type = 'VARCHAR'): void {
-  column.type = type;
-  delete column.isNeeded;
-  delete column.written;
-}
+const usedAsBoth = ({ name, because }: TableColumn): string =>
+  `${name} has regional numbers such as ${because}, and the query uses it both as text and as numbers. ` +
+  'For its numbers, leave out casts to text, functions of text and comparisons with text; an empty cell is null. For its text, give it the type text';
 
-function need(column: TableColumn): void {
-  Object.assign(column, { type: column.also, isNeeded: true }, column.alsoWritten && { written: column.alsoWritten });
-}
-
-/** Gives as few columns their other type as the query needs. @returns whether it fits then */
-async function needTypes(choices: readonly TableColumn[], fits: () => Promise<boolean>): Promise<boolean> {
+/** Gives as few columns their other type as the query needs. */
+async function needTypes(choices: readonly TableColumn[], fits: () => Promise<boolean>): Promise<void> {
   const types = new Map(choices.map((column) => [column, column.type]));
+  const need = (column: TableColumn): void => void Object.assign(column, { type: column.also, isNeeded: true });
+  const leave = (column: TableColumn): void => {
+    column.type = types.get(column)!;
+    delete column.isNeeded;
+  };
   for (const column of choices) need(column);
   const isHelped = choices.length > 0 && (await fits());
   for (const column of choices) {
-    leave(column, types.get(column));
+    leave(column);
     if (isHelped && !(await fits())) need(column);
   }
-  return isHelped;
 }
 
 /** Finds the column of text that the query takes for numbers or dates. */

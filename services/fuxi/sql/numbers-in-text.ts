@@ -8,7 +8,8 @@ export interface NamedTable {
   columns: readonly TableColumn[];
 }
 
-export const hasNumbersInText = ({ also, isNeeded }: TableColumn): boolean => also !== undefined && !isNeeded;
+/** Regional numbers are left to regional-uses.ts. */
+export const hasNumbersInText = ({ also, alsoWritten, isNeeded }: TableColumn): boolean => also !== undefined && !alsoWritten && !isNeeded;
 
 /** @returns a function that gives the column behind a reference such as `['a', 'price']`, if it is certain that it has numbers in text */
 export function numbersInText(tree: unknown, tables: readonly NamedTable[]): (reference: readonly string[]) => TableColumn | undefined {
@@ -21,7 +22,7 @@ export function numbersInText(tree: unknown, tables: readonly NamedTable[]): (re
   };
   const only = (name: string): TableColumn | undefined => {
     const [first, ...others] = meanings.get(name.toLowerCase()) ?? [];
-    return others.every((other) => other && readsAlike(other, first)) ? first : undefined;
+    return others.every((other) => other !== undefined) ? first : undefined;
   };
   const find = (reference: readonly string[]): TableColumn | undefined => {
     const [name = '', qualifier] = reference.map((part) => part.toLowerCase()).reverse();
@@ -39,9 +40,6 @@ export function numbersInText(tree: unknown, tables: readonly NamedTable[]): (re
       add(String(alias), find(names as string[]));
   return find;
 }
-
-const readsAlike = (a: TableColumn, b: TableColumn | undefined): boolean =>
-  b !== undefined && a.alsoWritten?.decimal === b.alsoWritten?.decimal && a.alsoWritten?.thousands === b.alsoWritten?.thousands;
 
 /** The sources of a query come before its other parts. */
 function* nodesOf(value: unknown): Generator<Fields> {

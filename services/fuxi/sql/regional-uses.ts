@@ -1,56 +1,110 @@
 /**
- * A column such as `1.234,50` is text in its file. Compared or sorted as text it gives wrong answers, so a query gets it as numbers. It stays text only where the
- * query just passes it on, or treats it as text on purpose.
+ * A column such as `1.234,50` is text in its file. Compared, sorted or cast as text it gives wrong answers, so a query gets it as numbers. It stays text where the
+ * query only passes it on, or works on its characters. A query that does that and also needs its numbers can't have both.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from './database.ts';
 import { type Node, nodesIn } from './query-facts.ts';
 
-/** @param texts a query and its views @returns whether they want the column with this name as text */
-export async function wantsText(connection: DuckDBConnection, texts: readonly string[]): Promise<(name: string) => boolean> {
-  const queries: (Node | undefined)[] = [];
+export type Use = 'text' | 'numbers' | 'both';
+
+const TEXT_FUNCTION =
+  /^(replace|regexp_\w+|translate|!?~~\*?|\w*like_escape|contains|starts_with|ends_with|prefix|suffix|(char_|str)?len(gth)?|substr(ing)?|left|right|split(_part)?|str(ing)?_split|lower|upper|strpos|position|instr|[lr]pad|reverse|concat(_ws)?|\|\||string_agg)$/;
+/** These need text, and hand it on nearly unchanged. So it still matters what is done with their result. */
+const KEEPS_TEXT = /^[lr]?trim$/;
+const PLAIN_NUMBER = /^-?\d+(\.(\d{1,2}|\d{4,}))?$/;
+
+/** @param texts a query and its views @returns how they use the column with this name */
+export async function regionalUses(connection: DuckDBConnection, texts: readonly string[]): Promise<(name: string) => Use> {
+  const queries: Node[] = [];
   for (const text of texts) {
     const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(text)})::varchar`);
-    queries.push((JSON.parse(String(answer.getRows()[0]![0])) as { statements?: { node: Node }[] }).statements?.[0]?.node);
+    const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: { node: Node }[] };
+    // A pivot can't be described.
+    queries.push(statements?.[0]?.node ?? { type: 'PIVOT' });
   }
-  return (name) => {
-    const isColumn = (node: Node): boolean => node.class === 'COLUMN_REF' && isNamed((node.column_names as string[]).slice(-1), name);
-    const isUsedAsText = nodesIn(queries).some((node) => textOperands(node).some(isColumn));
-    return isUsedAsText || queries.every((query) => query && onlyPassesOn(query, name, isColumn));
+  return (name) => useOf(nodesIn(queries), name.toLowerCase());
+}
+
+function useOf(nodes: readonly Node[], name: string): Use {
+  const names = new Set([name]);
+  /** The column, or nearly its text. */
+  const isColumn = (node: Node): boolean =>
+    node.class === 'COLUMN_REF'
+      ? names.has((node.column_names as string[]).at(-1)!.toLowerCase())
+      : keepsText(node) && isColumn(operandsOf(node)[0]!);
+  for (const node of nodes) if (node.alias && node.class && isColumn(node)) names.add(String(node.alias).toLowerCase());
+
+  const users = nodes.filter((node) => node.class && operandsOf(node).some(isColumn));
+  const asText = users.filter((node) => keepsText(node) || takesText(node));
+  const selected = nodes.flatMap((node) => (node.select_list ?? []) as Node[]);
+  const hasStar = selected.some((item) => item.class === 'STAR');
+  const isSorted = nodes.some((node) =>
+    sortKeysOf(node).some((key) => {
+      const items = (node.select_list ?? []) as Node[];
+      if (key.class === 'STAR') return hasStar || items.some(isColumn);
+      if (key.class !== 'CONSTANT' || items.length === 0) return isColumn(key);
+      return items.some((item) => item.class === 'STAR') || isColumn(items[Number((key.value as Node).value) - 1] ?? {});
+    }),
+  );
+  const needsNumbers = isSorted || nodes.some(hidesNames) || users.some((node) => !asText.includes(node) && !takesEither(node));
+  if (asText.length === 0) {
+    const isPassedOn = names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)) && !nodes.some(combinesRows);
+    return isPassedOn && !needsNumbers ? 'text' : 'numbers';
+  }
+  // As in `replace(amount, ',', '.')::double as amount`. Other uses of the name mean that result.
+  const isRedefined = selected.some(
+    (item) => names.has(String(item.alias).toLowerCase()) && nodesIn(item).some((node) => takesText(node) && asText.includes(node)),
+  );
+  return needsNumbers && !isRedefined ? 'both' : 'text';
+}
+
+/** The expressions directly below one. Those that only order it are left out. */
+function operandsOf(node: Node): Node[] {
+  const below = (value: unknown): Node[] => {
+    if (typeof value !== 'object' || value === null) return [];
+    return 'class' in value ? [value as Node] : Object.values(value).flatMap(below);
   };
-}
-
-const isNamed = (names: unknown, name: string): boolean =>
-  Array.isArray(names) && names.some((each) => String(each).toLowerCase() === name.toLowerCase());
-
-const isTextConstant = (node: Node): boolean => node.class === 'CONSTANT' && ((node.value as Node).type as Node).id === 'VARCHAR';
-
-/** Operands that DuckDB would also take as numbers, but in another spelling than the query expects. */
-function textOperands(node: Node): Node[] {
-  const operands = (node.children ?? [node.child, node.left, node.right].filter(Boolean)) as Node[];
-  if (node.class === 'CAST') return (node.cast_type as Node).id === 'VARCHAR' ? operands : [];
-  if (node.class === 'FUNCTION') return ['||', 'concat', 'concat_ws'].includes(String(node.function_name)) ? operands : [];
-  return /^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type)) && operands.some(isTextConstant) ? operands : [];
-}
-
-/** Whether the column is at most an item of the result, and can't be reached without its name. */
-function onlyPassesOn(query: Node, name: string, isColumn: (node: Node) => boolean): boolean {
-  if (query.type !== 'SELECT_NODE' || query.aggregate_handling !== 'STANDARD_HANDLING') return false;
-  const isPassed = (item: Node): boolean =>
-    (isColumn(item) && !item.alias) || (item.class === 'STAR' && !item.columns && !isRenaming(item));
-  const others = nodesIn({ ...query, type: '', select_list: (query.select_list as Node[]).filter((item) => !isPassed(item)) });
-  const keys = [
-    ...(query.group_expressions as Node[]),
-    ...others.flatMap((node) => (node.orders ?? []) as Node[]).map((order) => order.expression as Node),
-  ];
-  const hidesNames = (node: Node): boolean =>
-    /_NODE$|^(DISTINCT_MODIFIER|STAR|POSITIONAL_REFERENCE|PIVOT|SHOW_REF)$/.test(String(node.type)) ||
-    node.ref_type === 'NATURAL' ||
-    ((node.column_name_alias ?? []) as string[]).length > 0;
-  return (
-    !keys.some((key) => key.class === 'CONSTANT') &&
-    !others.some((node) => isColumn(node) || isNamed(node.using_columns, name) || hidesNames(node))
+  return Object.entries(node).flatMap(([key, value]) =>
+    ['subquery', 'order_bys', 'orders', 'partitions'].includes(key) ? [] : below(value),
   );
 }
 
-const isRenaming = (star: Node): boolean => [star.replace_list, star.rename_list].some((list) => Array.isArray(list) && list.length > 0);
+/** Of a query, an aggregate or a window. */
+const sortKeysOf = (node: Node): Node[] =>
+  (node.class ? [node, (node.order_bys ?? {}) as Node] : ((node.modifiers ?? []) as Node[]))
+    .flatMap((each) => (each.orders ?? []) as Node[])
+    .map((order) => order.expression as Node);
+
+const textOf = (node: Node): string | undefined =>
+  node.class === 'CONSTANT' && ((node.value as Node).type as Node).id === 'VARCHAR' ? String((node.value as Node).value) : undefined;
+
+/** `'20.5'` is meant as a number, but `'1.000'` and `''` are not. */
+const hasText = (node: Node): boolean => operandsOf(node).some((operand) => !PLAIN_NUMBER.test(textOf(operand) ?? '0'));
+
+function keepsText(node: Node): boolean {
+  if (node.class === 'CAST') return (node.cast_type as Node).id === 'VARCHAR';
+  return (
+    KEEPS_TEXT.test(String(node.function_name)) || ((node.function_name === 'nullif' || node.type === 'OPERATOR_COALESCE') && hasText(node))
+  );
+}
+
+const takesText = (node: Node): boolean =>
+  TEXT_FUNCTION.test(String(node.function_name)) || (/^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type)) && hasText(node));
+
+const takesEither = (node: Node): boolean => node.function_name === 'count' || /^OPERATOR_IS_(NOT_)?NULL$/.test(String(node.type));
+
+/** These can reach a column without its name. */
+const hidesNames = (node: Node): boolean =>
+  /^(POSITIONAL_REFERENCE|PIVOT|SHOW_REF)$/.test(String(node.type)) ||
+  (node.class === 'STAR' && node.columns === true && Boolean(node.expr)) ||
+  (node.class === 'FUNCTION' && operandsOf(node).some((operand) => operand.class === 'STAR')) ||
+  ((node.column_name_alias ?? node.aliases ?? []) as string[]).length > 0;
+
+/** These compare values, and `1,5` equals `1,50` only as a number. */
+const combinesRows = (node: Node): boolean =>
+  /^(SET_OPERATION_NODE|DISTINCT_MODIFIER)$/.test(String(node.type)) ||
+  node.class === 'SUBQUERY' ||
+  node.ref_type === 'NATURAL' ||
+  node.aggregate_handling === 'FORCE_AGGREGATES' ||
+  [node.using_columns, node.group_expressions].some((list) => Array.isArray(list) && list.length > 0);

@@ -3,8 +3,6 @@
  * largest value, the numbers decide.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { numberPattern } from '../../tables/client.ts';
-import type { NumberSpelling } from '../../tables/contract.ts';
 import { editExactly } from '../core/duckdb-json.ts';
 import { quoted } from './database.ts';
 import { type Fields, hasNumbersInText, type NamedTable, numbersInText } from './numbers-in-text.ts';
@@ -69,38 +67,8 @@ function withCast(order: Fields, types: Columns, selected: readonly Fields[] = [
   const place = written.class === 'CONSTANT' ? Number((written.value as Fields).value) : 0;
   const column = selected[place - 1] ? { ...selected[place - 1]!, alias: '' } : written;
   const names = column.class === 'COLUMN_REF' ? ((column as Fields).column_names as string[]) : [];
-  const { also, alsoWritten } = types(names) ?? {};
+  const also = types(names)?.also;
   if (also === undefined) return order;
-  const value = alsoWritten ? withPlainNumbers(column, alsoWritten) : column;
-  return { ...order, expression: tryCast(value, also.replace(/^DECIMAL.*/, 'DOUBLE')) };
+  const cast_type = { id: also.replace(/^DECIMAL.*/, 'DOUBLE'), type_info: null };
+  return { ...order, expression: { class: 'CAST', type: 'OPERATOR_CAST', child: column, cast_type, try_cast: true } };
 }
-
-/** Other values stay as they are, since an expression may have the name of the column. */
-function withPlainNumbers(column: Fields, spelling: NumberSpelling): Fields {
-  const value = call('trim', tryCast(column, 'VARCHAR'));
-  const when_expr = call('regexp_full_match', value, text(numberPattern(spelling)));
-  const then_expr = call('replace', call('replace', value, text(spelling.thousands), text('')), text(spelling.decimal), text('.'));
-  return { class: 'CASE', type: 'CASE_EXPR', case_checks: [{ when_expr, then_expr }], else_expr: value };
-}
-
-const tryCast = (child: Fields, id: string): Fields => ({
-  class: 'CAST',
-  type: 'OPERATOR_CAST',
-  child,
-  cast_type: { id, type_info: null },
-  try_cast: true,
-});
-
-const call = (function_name: string, ...children: Fields[]): Fields => ({
-  class: 'FUNCTION',
-  type: 'FUNCTION',
-  function_name,
-  children,
-  order_bys: { type: 'ORDER_MODIFIER', orders: [] },
-});
-
-const text = (value: string): Fields => ({
-  class: 'CONSTANT',
-  type: 'VALUE_CONSTANT',
-  value: { type: { id: 'VARCHAR', type_info: null }, is_null: false, value },
-});

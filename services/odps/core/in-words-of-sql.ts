@@ -1,6 +1,6 @@
 /** Jobs and queries read files with the same code, whose advice names fields of a job document. In SQL, these are options of a function. */
 const WORDS: readonly [RegExp, string][] = [
-  [/set "header": true in "table"/, "write read_csv('…', header = true)"],
+  [/set "header": (true|false) in "table"/, "write read_csv('…', header = $1)"],
   [/Read them as inputs of their own, or set "header" in "table"/, "Read them as tables of their own, or write read_csv('…', header = …)"],
   [/set "thousands": "\." in "table"/, "write read_csv('…', thousands = '.')"],
   [/set "encoding" in "table"/, "write read_csv('…', encoding = '…')"],

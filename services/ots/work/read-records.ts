@@ -55,7 +55,7 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
   const { CSV_START_BYTES, CsvRows, csvStart, rowProblem } = await import('../../tables/client.ts');
   const { start, all } = await peek(text, MIB);
   const named = new Set(keyNames(table).map((name) => name.toLowerCase()));
-  const lookAt = (bytes: number) => csvStart(start.subarray(0, bytes), start.length < bytes, named, delimiter);
+  const lookAt = (bytes: number) => csvStart(start.subarray(0, bytes), start.length < bytes, named, { delimiter });
   const short = lookAt(CSV_START_BYTES);
   const { syntax, titles, skip } = short.rows.length > 1 ? short : lookAt(MIB);
   // With names from the request, every row is an item.

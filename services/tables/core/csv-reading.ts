@@ -73,7 +73,9 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
       ? [`row ${second.secondHeader} of ${second.path} looks like a second header, and is read as data; two tables need a file each`]
       : []),
     ...(titled.length > 0
-      ? [`what stands above the table in ${listOf(titled)} is left out${lines > 1 ? `, up to ${lines} lines` : ''}`]
+      ? [
+          `what stands above the table in ${listOf(titled)} is left out${lines > 1 ? `, up to ${lines} lines; if they are rows, set "header": false in "table"` : ''}`,
+        ]
       : []),
     ...(parts.length > 0 ? [`${someOf(parts)} no header, and ${verb(parts)} read with that of ${header!.path}`] : []),
     ...(guessed.length > 0

@@ -2,6 +2,7 @@
  * Finds out from the beginning of a CSV file how it is written: what separates its cells, how quotes in a value are marked, and where the table begins.
  * Each way is tried on the rows, and the one that gives rows of equal length counts. Spreadsheets put a title above the table, or the line `sep=;`.
  */
+import type { TableOptions } from '../contract.ts';
 import { CsvCells, type CsvSyntax } from './csv-cells.ts';
 import { isHeader, ROWS_COMPARED } from './header.ts';
 import { type FirstRow, PREAMBLE_ROWS_MAX, preambleRows } from './preamble.ts';
@@ -25,6 +26,12 @@ const SEPARATOR_LINE = /^"?sep=(.)"?\r?\n/;
 /** As many bytes tell how a file is written, unless its first rows are longer. */
 export const CSV_START_BYTES = 64 << 10;
 
+interface Known {
+  named: ReadonlySet<string>;
+  /** Only a table with a header can have lines above it. */
+  hasPreamble: boolean;
+}
+
 interface Row extends FirstRow {
   start: number;
 }
@@ -34,22 +41,28 @@ interface Row extends FirstRow {
  * @param isWhole whether that is all of it
  * @param named see `isHeader`
  */
-export function csvStart(bytes: Uint8Array, isWhole: boolean, named: ReadonlySet<string>, given?: string): CsvStart {
+export function csvStart(
+  bytes: Uint8Array,
+  isWhole: boolean,
+  named: ReadonlySet<string>,
+  { delimiter: given, header }: Pick<TableOptions, 'delimiter' | 'header'>,
+): CsvStart {
+  const known = { named, hasPreamble: header !== false };
   const told = SEPARATOR_LINE.exec(Buffer.from(bytes.subarray(0, 12)).toString('latin1'));
   const skip = told ? told[0].length : 0;
   const table = bytes.subarray(skip);
   const marks = given !== undefined ? [given] : told ? [told[1]!] : DELIMITERS;
   const hasBackslash = Buffer.from(table.buffer, table.byteOffset, table.length).includes('\\"');
   const tries = marks.flatMap((delimiter) => {
-    const plain = tryOut(table, isWhole, { delimiter }, named);
-    return hasBackslash && plain.problems > 0 ? [plain, tryOut(table, isWhole, { delimiter, backslash: true }, named)] : [plain];
+    const plain = tryOut(table, isWhole, { delimiter }, known);
+    return hasBackslash && plain.problems > 0 ? [plain, tryOut(table, isWhole, { delimiter, backslash: true }, known)] : [plain];
   });
   const regular = tries.filter(({ share, width }) => width > 1 && share > 0.5);
   // Where no two rows are alike, a header still shows what separates cells. The rows are refused later, with their places.
   const headed = tries.filter(({ start }) => start.header && start.rows[0]!.length > 1);
   const [best] = (regular.length > 0 ? regular : headed).sort(better);
-  const plain = best ?? oneColumn(table, isWhole, hasBackslash, named);
-  const found = isPadded(plain.start) ? tryOut(table, isWhole, { ...plain.start.syntax, padded: true }, named) : plain;
+  const plain = best ?? oneColumn(table, isWhole, hasBackslash, known);
+  const found = isPadded(plain.start) ? tryOut(table, isWhole, { ...plain.start.syntax, padded: true }, known) : plain;
   return { ...found.start, skip: skip + found.start.skip };
 }
 
@@ -72,15 +85,15 @@ interface Try {
 const better = (a: Try, b: Try): number =>
   a.problems - b.problems || b.share - a.share || Number(b.decimalCommas) - Number(a.decimalCommas) || b.width - a.width;
 
-function tryOut(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, named: ReadonlySet<string>): Try {
+function tryOut(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { named, hasPreamble }: Known): Try {
   const { rows, problems } = firstRows(bytes, isWhole, syntax);
   const counts = new Map<number, number>();
   for (const { cells } of rows) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
   let [width] = [...counts].sort((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? [0];
-  let above = syntax.delimiter === '' ? 0 : preambleRows(rows, width, named);
+  let above = syntax.delimiter === '' || !hasPreamble ? 0 : preambleRows(rows, width, named);
   // Where a short table has a long title, most rows are those of the title.
   const widest = Math.max(0, ...counts.keys());
-  const aboveWidest = widest > width ? preambleRows(rows, widest, named) : 0;
+  const aboveWidest = widest > width && hasPreamble ? preambleRows(rows, widest, named) : 0;
   if (aboveWidest > 0 && (width === 1 || rows.slice(aboveWidest).every(({ cells }) => cells.length === widest)))
     [above, width] = [aboveWidest, widest];
   const table = rows.slice(above);
@@ -101,10 +114,10 @@ function hasDecimalCommas(cells: readonly string[]): boolean {
   return withCommas.length > 0 && withCommas.every((cell) => /^ *[-+]?\d[\d.]*,\d+ *$/.test(cell));
 }
 
-function oneColumn(bytes: Uint8Array, isWhole: boolean, hasBackslash: boolean, named: ReadonlySet<string>): Try {
-  const plain = tryOut(bytes, isWhole, { delimiter: '' }, named);
+function oneColumn(bytes: Uint8Array, isWhole: boolean, hasBackslash: boolean, known: Known): Try {
+  const plain = tryOut(bytes, isWhole, { delimiter: '' }, known);
   if (plain.problems === 0 || !hasBackslash) return plain;
-  const other = tryOut(bytes, isWhole, { delimiter: '', backslash: true }, named);
+  const other = tryOut(bytes, isWhole, { delimiter: '', backslash: true }, known);
   return other.problems < plain.problems ? other : plain;
 }
 

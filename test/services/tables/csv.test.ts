@@ -78,7 +78,7 @@ describe('the table', () => {
   ])('begins below %s, and says so', async (_, text, names) => {
     const { columns, notes } = await readingOf([text]);
     expect(columns.map(({ name }) => name).join(' ')).toMatch(new RegExp(`^${names}`));
-    expect(notes![0]).toMatch(/^what stands above the table in \/in\/0 is left out(, up to [35] lines)?$/);
+    expect(notes![0]).toMatch(/^what stands above the table in \/in\/0 is left out(, up to [2-5] lines; .*)?$/);
   });
 
   test.each([

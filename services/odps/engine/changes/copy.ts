@@ -83,7 +83,8 @@ export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'
     // Text goes into columns of text as it is written, even if it looks like numbers.
     if (type === 'VARCHAR') return [[names[i]!, 'text']];
     const { written, alsoWritten, also, type: found } = file!.columns[i]!;
-    if (alsoWritten) return [[names[i]!, also!.startsWith('DECIMAL(38') ? also! : 'decimal(38,18)']];
+    if (alsoWritten && type === 'DOUBLE') return [[names[i]!, 'double']];
+    if (alsoWritten) return [[names[i]!, type === 'FLOAT' || also!.startsWith('DECIMAL(38') ? also! : 'decimal(38,18)']];
     return written && found === 'DOUBLE' && type !== 'DOUBLE' ? [[names[i]!, 'decimal(38,18)']] : [];
   });
   const types = { ...Object.fromEntries(exact), ...reading.options?.types };

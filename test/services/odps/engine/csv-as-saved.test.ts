@@ -177,8 +177,30 @@ describe('regional numbers', () => {
     expect((await ask(`select amount, pieces from ${await saved(STOCK)}`)).rows).toEqual(['1.234,5|1.000', '5|2.500', '1.000|7']);
   });
 
-  test('can still be converted by the query', async () => {
-    expect((await ask(`select max(replace(weight, ',', '.')), sum(size) from ${await saved(STOCK)}`)).rows).toEqual(['3|5']);
+  const PRICES = 'city;amount\nParis;1.234,50\nRome;999,00\nBern;1.000\nKiev;\n';
+  const CONVERTED = "replace(replace(amount::text, '.', ''), ',', '.')::double";
+
+  test.each([
+    [`select sum(${CONVERTED}) from ? where amount <> ''`, ['3233.5']],
+    [`with c as (select ${CONVERTED} as amount from ?) select max(amount) from c`, ['1234.5']],
+    [`select amount, ${CONVERTED} as n from ? order by n desc limit 1`, ['1.234,50|1234.5']],
+    ["select city, count(amount) from ? where amount like '%,5_' group by 1", ['Paris|1']],
+    ["select city from ? where amount = '1.000'", ['Bern']],
+    ["select city from ? where amount = '1000'", ['Bern']],
+    ["select amount from ? where city = 'Bern' order by city limit 1", ['1.000']],
+  ])('are text or numbers, as the query means them: %s', async (query, rows) => {
+    expect((await ask(query.replace('?', await saved(PRICES)))).rows).toEqual(rows);
+  });
+
+  test.each([
+    "select amount::double from ? where city = 'Bern' and amount <> ''",
+    "select arg_max(city, amount) from ? where amount <> ''",
+    "from ? where amount <> '' order by 2",
+    'select amount as a from ? where length(amount) > 1 order by a',
+    "select trim(amount)::double from ? where city = 'Bern'",
+    "select try_cast(nullif(amount, '') as double) from ?",
+  ])('are refused as both text and numbers: %s', async (query) => {
+    await expect(ask(query.replace('?', await saved(PRICES)))).rejects.toThrow('uses it both as text and as numbers');
   });
 
   test('are not inserted as text into a column of numbers', async () => {
@@ -199,6 +221,9 @@ describe('regional numbers', () => {
     const path = await saved('id;amount\n1;1.234,50\n2;7\n');
     await ask('create table booked (id int, amount decimal(9, 2))');
     await ask(`copy booked from ${path}`);
+    await ask('create table measured (id int, amount double)');
+    await ask(`copy measured from ${path}`);
+    expect((await ask('select sum(amount) from measured')).rows).toEqual(['1241.5']);
     expect((await ask('select sum(amount) from booked')).rows).toEqual(['1241.50']);
     expect((await ask(`select amount from read_csv(${path}, types = {'amount': 'double'})`)).rows).toEqual(['1234.5', '7']);
   });
@@ -245,6 +270,7 @@ describe('each piece of advice can be run', () => {
   test.each([
     ['id;pieces\n1;1.000\n', ['1|1000']],
     ['Anna\nPaul\n', ['Paul']],
+    ['Ann,,\nBob,,\nCy,open,note\nDi,8,1\n', ['Ann|null|null', 'Bob|null|null', 'Cy|open|note', 'Di|8|1']],
   ])('with the options for %j', async (content, rows) => {
     const path = await saved(content);
     const [way] = adviceIn((await ask(`from ${path}`)).notes);
