@@ -12,7 +12,7 @@ import { OTS_WORKFLOWS } from '../../services/ots/work-contract.ts';
 import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../services/shennong/remedy-contract.ts';
 import { ClusterError } from '../errors.ts';
-import { PAUSE_REASON, type PausedWork, pausedWork, type Run, unlessGone } from '../temporal/paused-work.ts';
+import { PAUSE_REASON, type PausedWork, pausedWork, type Run, TERMINATION_REASON, unlessGone } from '../temporal/paused-work.ts';
 import { OPEN } from '../temporal/running-workflows.ts';
 import { pauseWorkflows } from './pause-workflows.ts';
 
@@ -53,7 +53,7 @@ export async function pauseWork(client: Client, startedAtMs: number): Promise<Pa
       if (kept) running.push(kept);
     }
     for (const { workflowId, runId } of await pauseWorkflows(client, running)) {
-      await client.workflow.getHandle(workflowId, runId).terminate('a restore could not pause it').catch(unlessGone);
+      await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(unlessGone);
       unpausable.push(workflowId);
     }
   }
@@ -95,7 +95,7 @@ async function sortOut(
   if (type === BACKUP_WORKFLOW && now.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts'))
     return undefined;
   if (now.startTime.getTime() >= startedAtMs && now.searchAttributes.TemporalScheduledById) await remove(client, now);
-  else if (TERMINATED.includes(type)) await handle.terminate('the cluster was restored from a backup').catch(unlessGone);
+  else if (TERMINATED.includes(type)) await handle.terminate(TERMINATION_REASON).catch(unlessGone);
   else return now;
   return undefined;
 }
@@ -114,7 +114,7 @@ async function untilListsAreCurrent(client: Client): Promise<void> {
 
 async function remove(client: Client, { workflowId, runId }: Run): Promise<void> {
   // The deletion happens later, in the background.
-  await client.workflow.getHandle(workflowId, runId).terminate().catch(unlessGone);
+  await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(unlessGone);
   await client.workflowService.deleteWorkflowExecution({ namespace: client.options.namespace, workflowExecution: { workflowId, runId } });
 }
 

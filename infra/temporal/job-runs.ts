@@ -7,6 +7,7 @@ import type { Fields } from '../../services/fuxi/core/job-dates.ts';
 import { datedBy, identityOf, type RunIdentity } from '../../services/fuxi/core/run-identity.ts';
 import { type JobRecord, type JobRunsPort, jobRecordSchema, type LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from './job-schedules.ts';
+import { TERMINATION_REASON } from './paused-work.ts';
 import { inputOf, OPEN, quoted } from './running-workflows.ts';
 
 const REPORT_WORKFLOW_TYPE = 'fuxiReport';
@@ -136,7 +137,7 @@ async function recordOfEnd(client: Client, run: WorkflowExecutionInfo): Promise<
     ...identityOfRun(run, await inputOf(client, run)),
     workflowId,
     runId,
-    outcome: status.name === 'CANCELLED' ? 'cancelled' : 'failed',
+    outcome: status.name === 'CANCELLED' || given === TERMINATION_REASON ? 'cancelled' : 'failed',
     atMs: closeTime!.getTime(),
     reason: reasons[status.name] ?? '',
   };

@@ -6,6 +6,8 @@ import { randomUUID } from 'node:crypto';
 import type { Client } from '@temporalio/client';
 import { OPEN } from './running-workflows.ts';
 
+/** Of workflows that a restore terminates, or a person after it. Such a job counts as cancelled, so nobody is told that it has failed. */
+export const TERMINATION_REASON = 'not resumed after a restore';
 export const PAUSE_REASON = 'paused by a restore, because the original cluster may still run it';
 
 export interface Run {
@@ -84,7 +86,7 @@ export async function resumeWorkflow({ workflowService, options: { namespace } }
 /** A cancellation would have to resume the workflow, whose pending activities would then start. */
 export async function terminateWorkflow(client: Client, workflow: PausedWorkflow): Promise<void> {
   for (const { workflowId, runId } of [workflow, ...workflow.children].toReversed())
-    await client.workflow.getHandle(workflowId, runId).terminate('not resumed after a restore').catch(unlessGone);
+    await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(unlessGone);
 }
 
 /** Compares names instead of classes, because commands load the client only when they need it. */
