@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import type { Client } from '@temporalio/client';
 import { OPEN } from './running-workflows.ts';
 
-/** Of workflows that a restore terminates, or a person after it. Such a job counts as cancelled, so nobody is told that it has failed. */
+/** A workflow gets this reason when a restore terminates it, or a person does after a restore. Such a job counts as cancelled, so nobody is told that it has failed. */
 export const TERMINATION_REASON = 'not resumed after a restore';
 export const PAUSE_REASON = 'paused by a restore, because the original cluster may still run it';
 

@@ -85,7 +85,7 @@ export function periodCalendars(cron: Cron, year: number): CronCalendars & { int
 const runsInOrBefore = (cron: Cron, change: ClockChange): boolean =>
   timesWithin(cron, { ...change, fromMs: change.fromMs - HOUR_MS }).length > 0;
 
-/** Of the repeated hour, Temporal may leave out one. Where clocks change by whole hours, a schedule that runs every hour means the same in UTC. */
+/** Temporal may skip one run in an hour that is repeated. Where clocks change by whole hours, a schedule that runs every hour means the same in UTC. */
 function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: readonly ClockChange[]): CronCalendars | undefined {
   const isHourly = hours.length === 24 && days.length === 31 && months.length === 12 && weekdays.length === 7;
   const [aheadMs, ...others] = new Set(changes.map(({ offsetMs }) => (offsetMs + DAY_MS) % HOUR_MS));

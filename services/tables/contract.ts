@@ -27,7 +27,7 @@ export interface TableColumn {
   isVirtual?: true;
   /** The type for queries that calculate with a column of text. Its values come back in another spelling then, such as 1.1 for 1.10. */
   also?: string;
-  /** Of CSV: how the numbers of `also` are written, if SQL writes them in another way. */
+  /** This says how a CSV file writes the numbers of `also`, if SQL writes them in another way. */
   alsoWritten?: NumberSpelling;
   /** The type is `also` of what it was, because the query needs it. */
   isNeeded?: true;

@@ -47,7 +47,7 @@ export interface PackedPrograms {
   tooLarge: string[];
   /** Scripts that the document names and that are not beside it. */
   missing: string[];
-  /** Of directories and patterns that programs mention, and whose files are not sent. */
+  /** These name the directories and patterns that programs mention, and whose files are not sent. */
   warnings: string[];
 }
 

@@ -22,7 +22,7 @@ export interface PlannedTask extends InstanceFacts {
   sideInputs?: SideInputs;
   inputBytes: number;
   inputFiles: number;
-  /** Of its inputs when it was planned. Absent in plans of older versions. */
+  /** These identify the inputs as they were when the job was planned. Plans of older versions have none. */
   fingerprints?: Fingerprints;
   /** Notes for people, see `JobProgress`. */
   notes?: string[];

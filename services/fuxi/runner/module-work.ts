@@ -7,14 +7,14 @@ import * as asyncHooks from 'node:async_hooks';
 /** The parts of Node's resource objects that show their state. */
 interface Resource {
   hasRef?(): boolean | undefined;
-  /** Of a timer that has fired or was cleared. */
+  /** A timer sets this when it has fired or was cleared. */
   _destroyed?: boolean;
-  /** Of a timer: its delay, and its interval if it repeats. */
+  /** A timer has a delay, and an interval if it repeats. */
   _idleTimeout?: number;
   _repeat?: number | null;
-  /** Of a zlib stream, while the thread pool works on it. */
+  /** A zlib stream has this while the thread pool works on it. */
   buffer?: unknown;
-  /** Of a crypto job that is not synchronous. */
+  /** An asynchronous crypto job has this callback. */
   ondone?: unknown;
 }
 

@@ -49,7 +49,10 @@ export async function chooseTypes(
   const fits = async (): Promise<boolean> => (await bind()) === undefined && (choices.length === 0 || (await converts(connection, sql)));
 
   const doubtful = await chooseRegional(connection, texts, columns);
-  if (doubtful) return { problem: await bind().then(() => usedAsBoth(doubtful)), reasons: [] };
+  if (doubtful) {
+    await bind();
+    return { problem: usedAsBoth(doubtful), reasons: [] };
+  }
   if (await fits()) return undefined;
   await needTypes(choices, fits);
   const problem = await bind();

@@ -70,7 +70,7 @@ function operandsOf(node: Node): Node[] {
   );
 }
 
-/** Of a query, an aggregate or a window. */
+/** Returns the sort keys of a query, an aggregate or a window. */
 const sortKeysOf = (node: Node): Node[] =>
   (node.class ? [node, (node.order_bys ?? {}) as Node] : ((node.modifiers ?? []) as Node[]))
     .flatMap((each) => (each.orders ?? []) as Node[])

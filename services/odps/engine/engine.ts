@@ -72,7 +72,7 @@ export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine
       const session = new Session(services, options.store, user, seen);
       sessions.add(session);
       return {
-        begin: (options) => session.begin(options),
+        begin: (isolation) => session.begin(isolation),
         prepare: (sql, signal, options) => session.prepare(sql, signal, options),
         async close() {
           await session.close().finally(() => sessions.delete(session));

@@ -54,7 +54,7 @@ const settings = object({
   bind_data: optional(object({ stype: ignored, aggr_expr: expression })),
 });
 
-/** Of scalar, aggregate and table functions. A window function that is no aggregate has none of them. */
+/** Scalar, aggregate and table functions have these fields. A window function that is no aggregate has none of them. */
 export const FUNCTION_FIELDS: Fields = {
   name: optional(scalar),
   arguments: ignored,

@@ -1,9 +1,9 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { TableColumn } from '../core/table-columns.ts';
-import { texts } from './publish.ts';
 import { filesOfState } from './read-table-at.ts';
 import type { TableFile, TableRow } from './stored-table.ts';
+import { texts } from './text-list.ts';
 
 export interface TableSummary {
   name: string;

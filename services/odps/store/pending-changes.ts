@@ -14,7 +14,7 @@ export type RowEdits<Row> = ReadonlyMap<string, RowEdit<Row>>;
 
 /** The net change of the files of one table. */
 export interface FileChanges {
-  /** Of the table, for messages. */
+  /** Messages call the table by this name. */
   readonly name: string;
   /** What the table's history will say. */
   readonly change: Publication['change'];

@@ -4,6 +4,7 @@ import { SqlError } from '../contract.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
 import { claimFiles } from './pending-files.ts';
 import type { TableFile } from './stored-table.ts';
+import { texts } from './text-list.ts';
 
 /** What the next state of a table has more and less than the present one. */
 export interface Publication {
@@ -90,5 +91,3 @@ export async function addFiles(tx: Queryable, name: string, version: number, fil
       from jsonb_to_recordset(${JSON.stringify(files)}::jsonb) as added (path text, size bigint, rows bigint, partition jsonb, ranges jsonb)`,
   );
 }
-
-export const texts = (list: readonly string[]): SQL => sql`select jsonb_array_elements_text(${JSON.stringify(list)}::jsonb)`;

@@ -39,7 +39,7 @@ export interface SpelledNumbers {
 
 export class NumberSpellings {
   #candidates: Candidate[] = SPELLINGS.map((_, index) => ({ index, digits: 0, decimals: 0 }));
-  /** Of plain integers, which fit every spelling. */
+  /** This counts the digits of plain integers, which fit every spelling. */
   #digits = 0;
 
   /** @param kinds of the value, see `kindsOf`. They spare most plain numbers the regular expressions */

@@ -58,8 +58,9 @@ export async function insertRows(context: ChangeContext, change: Omit<Insert, 'q
       const query = await runs.run(values, signal);
       // A query that reads the table replaces the state that it has read, and not a later one.
       const table = query.stored.find(({ id }) => id === found.id) ?? found;
-      refuseRegionalText(query, given(table, query));
-      const add = await store.store(table.id, await saveResult(query, table, given(table, query), fixed), signal);
+      const targets = given(table, query);
+      refuseRegionalText(query, targets);
+      const add = await store.store(table.id, await saveResult(query, table, targets, fixed), signal);
       await store.publish(table.id, change.overwrites ? replacement(table, change, fixed, add) : { change: 'insert', add, remove: [] });
       await context.close(query);
       return { command: 'INSERT', changed: countRows(add), notes: notesOf(query) };

@@ -34,7 +34,7 @@ export interface Difference {
   feitian: Outcome;
 }
 
-/** Of an error, only the class of its SQLSTATE counts. */
+/** Errors are compared only by the class of their SQLSTATE. */
 const comparable = (outcome: Outcome): unknown => ('sqlState' in outcome ? outcome.sqlState.slice(0, 2) : outcome);
 
 /** Sends each step to both servers. @returns the first with different outcomes, since the tables can differ from then on */
