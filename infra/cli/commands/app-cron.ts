@@ -12,7 +12,7 @@ import { formatTime } from '../ui/units.ts';
 import { userName } from '../ui/user-name.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
-/** `feitian app cron …`: commands of apps that run at certain times. */
+/** `feitian app cron …`: runs an app's commands on a cron schedule. */
 export function registerCron(app: Command): void {
   const cron = verb(
     app,

@@ -17,7 +17,7 @@ import { userName } from '../ui/user-name.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 import { registerCron } from './app-cron.ts';
 
-/** `feitian app …`: web apps as their authors have them. What runs is a Dayu service. */
+/** `feitian app …`: deploys web apps from their source directories. Each app runs as a Dayu service. */
 export function register(program: Command): void {
   const app = program.command('app').description('web apps: a directory online by one command');
 
@@ -118,7 +118,7 @@ export function register(program: Command): void {
   registerCron(app);
 }
 
-/** Whether it was removed, or its first version has never been healthy. */
+/** Whether the app was removed, or its first version never became healthy. */
 const isGone = ({ placements, desired, rollout }: Application): boolean =>
   !desired && placements.length === 0 && rollout?.state !== 'running';
 

@@ -12,15 +12,15 @@ import { describeArchive, readArchive } from '../ui/archive-view.ts';
 import { durationOption } from '../ui/arguments.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
-/** `feitian archive`: keeps the write-ahead log of the database, so that any moment of the last days can be restored. */
+/** `feitian archive`: archives the database's write-ahead log (WAL) for point-in-time recovery. */
 export function register(program: Command): void {
   const archive = program
     .command('archive')
-    .description('archive the log of the database, so that "feitian restore --to" can bring back any moment of the last days');
+    .description('archive the log of the database, so that "feitian restore --to" can restore any point in time of the last days');
 
   verb(
     archive,
-    'start <place>',
+    'start <store>',
     'archive the database to a directory or object storage from now on; restarts Postgres the first time',
     'feitian archive start /backup/feitian',
     'feitian archive start /backup/feitian --keep 30d',
@@ -41,10 +41,12 @@ export function register(program: Command): void {
     () => 'the database is no longer archived; the archive stays',
   );
 
-  verb(archive, 'ls <place>', 'list the moments that can be restored', 'feitian archive ls /backup/feitian').answer(
+  verb(archive, 'ls <store>', 'list the time ranges that can be restored', 'feitian archive ls /backup/feitian').answer(
     list,
     ({ moments }, directory) =>
-      moments.length > 0 ? moments.map((each) => describeMoments([each])).join('\n') : `${directory} has no moment that can be restored`,
+      moments.length > 0
+        ? moments.map((each) => describeMoments([each])).join('\n')
+        : `${directory} has no point in time that can be restored`,
   );
 
   archive.command('run', { hidden: true }).action(async () => {

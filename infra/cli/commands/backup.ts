@@ -33,7 +33,7 @@ interface BackupOptions extends VerbOptions {
 export function register(program: Command): void {
   verb(
     program,
-    'backup <place>',
+    'backup <store>',
     'save the whole cluster into a directory or object storage while it runs',
     'feitian backup /backups',
     'feitian backup s3://bucket/prefix',
@@ -41,7 +41,7 @@ export function register(program: Command): void {
     'feitian backup /backups --list',
     'feitian backup /backups --verify',
   )
-    .option('--list', 'list the backups in this place')
+    .option('--list', 'list the backups in this store')
     .option('--verify', 'restore the newest backup into a temporary cluster and compare all its data')
     .option('--backup <id>', 'with --verify: verify this backup instead')
     .option('--every <time>', 'repeat the backup at this interval, such as 24h; "off" ends the schedule', (text) =>
@@ -51,20 +51,20 @@ export function register(program: Command): void {
     .option('--no-files', 'leave out the contents of files')
     .option('--rate <size>', 'copy at most this many bytes of files per second, such as 50MiB (default: no limit)', positiveSize)
     .option('--user <name>', 'user name to record', userName())
-    .option('--take-over', 'use a place that has backups of another cluster, which no longer exists')
+    .option('--take-over', 'use a store that has backups of another cluster, which no longer exists')
     .option('--no-wait', 'start the backup and return at once')
     .hook('preAction', needs('--verify', '--backup'))
     .addHelpText(
       'after',
       `
-The place is a directory that the worker can write to, or s3://BUCKET/PREFIX. For a service that is not Amazon's, add ?endpoint=https://storage.example:9000.
+The store is a directory that the worker can write to, or s3://BUCKET/PREFIX. For a service that is not Amazon's, add ?endpoint=https://storage.example:9000.
 The worker takes the access key from ~/.aws/credentials, or from the environment of "feitian up".
 A backup holds keys: keep it as safe as the cluster.`,
     )
     .action((place: string, options: BackupOptions, command: Command) => actionOf(options)(place, options, command));
 }
 
-/** Each kind of use has a result of its own. */
+/** Picks the action for the given flags. Each action has its own result type and text. */
 function actionOf({ list: lists, verify: verifies, every }: BackupOptions): ReturnType<typeof answer> {
   if (lists) return answer(list, ({ backups }) => backupsTable(backups));
   if (verifies) return answer(verify, describeVerified, ({ differences }) => differences.length === 0);
@@ -112,7 +112,7 @@ function describeSchedule({ schedule: id, everyMs, next }: Awaited<ReturnType<ty
   return `a backup every ${formatMs(everyMs)}${next ? `, the next at ${formatTime(next.getTime())}` : ''} (Temporal Schedule ${id})`;
 }
 
-/** @returns nothing if the end of the backup was printed */
+/** @returns undefined if it waited for the backup and has already printed the outcome */
 async function start(place: string, options: BackupOptions): Promise<Started | undefined> {
   const document = documentOf(place, options);
   return await withTemporal(options.dir, async (client, cluster) => {

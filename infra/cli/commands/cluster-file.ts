@@ -19,11 +19,12 @@ import { say, UsageError } from '../ui/action.ts';
 import { commandIdentity } from '../ui/identity.ts';
 import { makingVerb, type VerbOptions } from '../ui/verb.ts';
 
+/** `feitian cluster-file`: writes the cluster.json that commands need to reach a cluster that `feitian up` did not start. */
 export function register(program: Command): void {
   makingVerb(
     program,
     'cluster-file',
-    'write the cluster.json for a cluster on many machines, from the variables of its processes and from what runs now',
+    'write the cluster.json for a cluster on many hosts, from the variables of its processes and from what runs now',
     'feitian cluster-file --dir /root/feitian',
   )
     .option('--key <file>', 'the key with which commands act (default: <dir>/keys/admin.pem)')
@@ -88,7 +89,10 @@ async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInf
 
 const addressesOf = (processes: readonly RegisteredProcess[], role: string) => processes.flatMap(({ addresses }) => addresses[role] ?? []);
 
-/** If there are several fronts of tables, a router that reaches all of them. It speaks plain HTTP to them, and cannot reach 127.0.0.1 of another machine. */
+/**
+ * Finds a router that can balance over all OTS frontends, if there are several. A router speaks only plain HTTP to them, and cannot reach the
+ * loopback address of another host.
+ */
 export function routerForTables(processes: readonly RegisteredProcess[]): RegisteredProcess['addresses'][string] | undefined {
   const fronts = processes.flatMap(({ host, addresses: { ots } }) => (ots ? [{ host, ...ots }] : []));
   if (fronts.length < 2) return undefined;
@@ -97,14 +101,14 @@ export function routerForTables(processes: readonly RegisteredProcess[]): Regist
   return addressesOf(processes.filter(reachesAll), 'router')[0];
 }
 
-/** The file has one address for each role. Says which it has taken, and which are missing. */
+/** Picks one address per role for cluster.json. Reports on stderr which address it chose, and which roles have none. */
 function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, object> {
   const entries: Record<string, object> = {};
   for (const { name, endpoint } of ROLES.values()) {
     if (!endpoint?.shown) continue;
     const all = addressesOf(processes, name);
     const router = name === TABLE_FRONTS.role ? routerForTables(processes) : undefined;
-    if (router) say(`${name}: the file has the router ${router.address}, which leads to all ${all.length} fronts`);
+    if (router) say(`${name}: the file has the router ${router.address}, which leads to all ${all.length} frontends`);
     const [first, ...others] = router ? [router] : all;
     if (!first) {
       say(`no ${name} runs at a fixed port, so the file has no address of ${endpoint.name}; run this again when one does`);

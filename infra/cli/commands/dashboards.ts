@@ -19,7 +19,7 @@ interface Options {
   user?: string;
 }
 
-/** `feitian dashboards`: for a Grafana and a Prometheus of the user's own. A local cluster sets up its own. */
+/** `feitian dashboards`: exports dashboards and alert rules to the user's own Grafana and Prometheus. A local cluster provisions them itself. */
 export function register(program: Command): void {
   program
     .command('dashboards')
@@ -33,8 +33,8 @@ export function register(program: Command): void {
     .option('--runbooks <url>', 'where people find the pages of dashboards/runbooks (default: the files of this installation)')
     .option('--mounted-at <directory>', 'where Grafana finds the dashboards, if elsewhere than written')
     .option('--push <url>', 'the Grafana to put them into, with its folder and data source')
-    .option('--token <token>', 'of a service account with the role Admin (default: GRAFANA_TOKEN)')
-    .option('--user <name:password>', 'instead of a token')
+    .option('--token <token>', 'token of a service account with the role Admin (default: GRAFANA_TOKEN)')
+    .option('--user <name:password>', 'log in with a password instead of a token')
     .hook('preAction', needs('--push', '--token', '--user'))
     .action(
       action(async (options: Options) => {

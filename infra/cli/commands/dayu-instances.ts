@@ -63,7 +63,7 @@ export function registerInstanceVerbs(dayu: Command): void {
     .answer(exec);
 }
 
-/** Its own exit code tells how the command ended. */
+/** `feitian dayu exec`: exits with the exit code of the remote command. */
 async function exec(application: string, command: string[], options: VerbOptions & { role?: string; node?: string }): Promise<void> {
   const { role, node } = options;
   if (options.json) throw new UsageError('the output is that of the command, so --json has no meaning here');
@@ -98,7 +98,10 @@ function instanceTable(instances: readonly Instance[], nowMs: number): string {
   );
 }
 
-/** Runs a command beside the first of the chosen instances, with the input and output of this process. @returns its exit code */
+/**
+ * Runs a command in the environment of the first chosen instance, connected to this process's stdin, stdout and stderr. @returns the command's exit
+ * code
+ */
 async function execBeside(member: Membership, choice: LogChoice, command: string[], signal: AbortSignal): Promise<number> {
   const { cluster, kuafu } = member;
   const [instance] = await chosenInstances(member, choice);
@@ -108,7 +111,7 @@ async function execBeside(member: Membership, choice: LogChoice, command: string
   const request = { application: choice.application, instance: instanceName(instance), command: isApp ? withPackages(command) : command };
   const call = agent.exec(request, { signal });
   const sendInput = async (): Promise<void> => {
-    // A person who types nothing must not keep the command waiting at its end.
+    // A terminal is not forwarded: the command would wait forever for the end of its input.
     if (!process.stdin.isTTY) for await (const chunk of process.stdin) await call.send({}, chunk as Buffer);
     call.end();
   };

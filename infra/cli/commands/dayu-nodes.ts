@@ -55,7 +55,7 @@ function nodesWithRacks(text: string): ExpandDocument['nodes'] {
   });
 }
 
-/** `parsed`: the document is checked before the start, but sent as it is. */
+/** Starts the workflow and follows it. `parsed` only validates the document, which is sent as it was given. */
 async function run(
   type: string,
   defaultId: string,

@@ -36,7 +36,7 @@ const REMOVAL_WORKFLOW_TYPE = 'dayuRemove';
 type UserOptions = StartOptions & { user?: string };
 type DeployOptions = StartOptions & RolloutFlags & { set?: Record<string, string> };
 
-/** The commands that start, show and control rollouts, and those for the requests that services get. */
+/** The commands that start, show and control rollouts, and those that split traffic between versions. */
 export function registerRolloutVerbs(dayu: Command): void {
   registerTrafficVerbs(dayu);
   startVerb(
@@ -102,7 +102,7 @@ export function registerRolloutVerbs(dayu: Command): void {
         Object.keys(scaling).filter((role) => Object.hasOwn(instances, role)),
         options,
       );
-      // Instances that go on running are not touched, so all nodes can change at once.
+      // Scaling does not restart the instances that stay, so all nodes can change at once.
       await start({ ...atOnce(application, runs, options), instances }, options);
     });
 
@@ -160,7 +160,7 @@ export function registerRolloutVerbs(dayu: Command): void {
           `the last rollout of ${application}, to ${rollout.version}, was already rolled back; to go further back, name a version with --to`,
         );
       const version = options.to ?? versionBefore(state, entries);
-      // The way back must also be open while every version answers with errors.
+      // No health check: a rollback must work even while every version answers with errors.
       const document = rolloutDocument(application, version, { user: options.user, health: 'none' });
       const request = { application, version, user: document.user ?? 'default' };
       const { configuration, changes } = await inCluster(options.dir, (member) => dayuMasterOf(member).prepareRollback(request));
@@ -303,7 +303,7 @@ function atOnce(
   return { ...rolloutDocument(application, runs.version, flags), ...runs };
 }
 
-/** A rule would soon change the number again. */
+/** Removes the autoscaling rules of these roles, which would otherwise soon override a count set by hand. */
 async function endRules(application: string, roles: readonly string[], { dir }: VerbOptions): Promise<void> {
   if (roles.length === 0) return;
   const rules = Object.fromEntries(roles.map((role) => [role, null]));
@@ -319,7 +319,7 @@ interface Running extends Pick<Application, 'scaling'> {
   versions: string[];
 }
 
-/** What runs, or ran last, and its roles. */
+/** The version that runs now or ran last, with its roles. */
 async function running(application: string, { dir }: VerbOptions): Promise<Running> {
   const { placements, desired, releases, rollout, scaling } = await inCluster(dir, (member) =>
     dayuMasterOf(member).application({ application }),

@@ -56,7 +56,7 @@ async function secretsOf(application: string, { dir }: VerbOptions): Promise<str
 }
 
 interface Changed {
-  /** Of the configuration. */
+  /** Version of the configuration. */
   version: number;
   /** The names of all secrets. */
   secrets: string[];
@@ -72,7 +72,7 @@ async function change(application: string, name: string, value: string | null, {
 const describeChange = ({ version }: Changed, application: string): string =>
   `configuration ${version} of ${application}; the next rollout uses it, such as: feitian dayu restart ${application}`;
 
-/** Reads a secret text from standard input, without the line break at its end. On a terminal, it asks for it and doesn't show what is typed. */
+/** Reads a secret from stdin, without the trailing newline. On a terminal, prompts for it without echo. */
 async function readSecret(question: string): Promise<string> {
   const text = process.stdin.isTTY ? await ask(question) : withoutLastBreak(decode(await buffer(process.stdin)));
   if (text === '') throw new UsageError('there is no value on standard input');
@@ -89,7 +89,7 @@ function decode(bytes: Buffer): string {
 
 const withoutLastBreak = (text: string): string => text.replace(/\r?\n$/, '');
 
-/** On a terminal, readline shows what is typed in its `output`, which here shows nothing. */
+/** Prompts without echo: readline echoes to its `output`, which here discards everything. */
 async function ask(question: string): Promise<string> {
   process.stderr.write(question);
   const output = new Writable({ write: (_piece, _encoding, done) => done() });
@@ -98,7 +98,7 @@ async function ask(question: string): Promise<string> {
     return await new Promise<string>((resolve) => {
       lines.question('', resolve);
       lines.once('close', () => resolve(''));
-      // The terminal sends Ctrl-C as a character now, not as a signal.
+      // In raw mode the terminal sends Ctrl-C as a character, not as a signal.
       lines.once('SIGINT', () => {
         process.stderr.write('\n');
         process.exit(EXIT_INTERRUPTED);

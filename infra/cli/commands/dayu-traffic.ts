@@ -6,7 +6,7 @@ import { dayuMasterOf } from '../ui/dayu.ts';
 import { describeShares } from '../ui/traffic-view.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
-/** The commands for the requests that services get. */
+/** `feitian dayu split`: divides a service's traffic between its versions. */
 export function registerTrafficVerbs(dayu: Command): void {
   verb(
     dayu,

@@ -80,14 +80,14 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
 async function attachedStatus(dir: string): Promise<ClusterStatus> {
   const cluster = await attachCluster(dir);
   if (cluster.info.processes.length === 0)
-    throw new UsageError('nothing here supervises the processes of this cluster; docs/operations.md says how to upgrade many machines');
+    throw new UsageError('nothing here supervises the processes of this cluster; docs/operations.md says how to upgrade many hosts');
   return await cluster.status();
 }
 
 const isThisBuild = ({ state, program, build }: ClusterStatus): boolean =>
   state === 'ready' && program === PROGRAM && build === process.env.FEITIAN_BUILD;
 
-/** Errors: the cluster cannot be upgraded by this program. */
+/** Returns the version that the cluster runs. Throws if this installation cannot upgrade that cluster. */
 function versionBefore({ state, version, program }: ClusterStatus): string {
   if (state !== 'ready') throw new UsageError(`the cluster is ${state}`);
   if (version === undefined)
@@ -100,7 +100,7 @@ function versionBefore({ state, version, program }: ClusterStatus): string {
   );
 }
 
-/** Errors: this version cannot continue a workflow. @returns the number of workflows that are running */
+/** Replays the history of every running workflow, and throws if this version cannot continue one of them. @returns the number of running workflows */
 async function replayWorkflows(dir: string, say: (text: string) => void, signal: AbortSignal): Promise<number> {
   if (!(await areWorkflowsCompiled())) say(`compiling the workflows of ${VERSION}`);
   say(`checking whether ${VERSION} can continue the running workflows`);

@@ -11,7 +11,7 @@ import { renderTable, right } from '../ui/table.ts';
 import { formatBytes, formatTime } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
-/** `feitian dayu volumes …`: the directories that instances keep. */
+/** `feitian dayu volumes …`: persistent directories of service instances. */
 export function registerVolumeVerbs(dayu: Command): void {
   const volumes = dayu.command('volumes').description('directories that the instances of services keep');
 
@@ -68,12 +68,12 @@ function find(known: readonly KnownVolumes[], id: string, application: string): 
 /** A set of volumes that one instance uses, such as `web/1`. */
 interface KnownVolumes extends VolumeSet {
   id: string;
-  /** Of its record in Nuwa. */
+  /** Path of the set's record in Nuwa. */
   path: string;
   version: number;
 }
 
-/** All that were not removed. */
+/** Lists the application's volume sets, except removed ones. */
 async function volumesOf(nuwa: NuwaClient, application: string): Promise<KnownVolumes[]> {
   const roles = await childrenOf(nuwa, volumeSetsPath(application));
   const records = await Promise.all(roles.map(({ path }) => childrenOf(nuwa, path)));

@@ -118,7 +118,7 @@ async function pack(directory: string, options: VerbOptions & { out?: string }) 
   return { application, version, digest, bytes, created, out: options.out };
 }
 
-/** All services, or one with everything that is known of it. */
+/** Lists all services, or returns the full status of the named one. */
 function status(name: string | undefined, { dir, json }: VerbOptions): Promise<ListedApplication[] | ApplicationStatus> {
   return inCluster(dir, async (member) => {
     const master = dayuMasterOf(member);

@@ -45,7 +45,7 @@ async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
     throw new Error(
       `${place}/cluster.json describes a cluster that was not started with "feitian up": stop its processes where they run. Nothing was ${stopped ? 'deleted' : 'changed'}`,
     );
-  // A cluster that has started has its own database here, or a link to it.
+  // A cluster that has ever started has its own database here, or a link to it, unless it uses an external one.
   const isDatabaseElsewhere = existsSync(layoutOf(place).homeFile) && !readdirSync(place).includes('postgres');
   const others = deleteData ? await deleteClusterData(place) : [];
   const ms = Math.round(performance.now() - startedMs);
@@ -57,7 +57,7 @@ async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
   }
 }
 
-/** None if Temporal does not answer soon, because a broken cluster must stop too. */
+/** Ids of the running jobs. Empty if Temporal does not answer quickly, because a broken cluster must be stoppable too. */
 async function runningJobs(dir: string): Promise<string[]> {
   try {
     if (isWrittenByHand(dir) || !existsSync(layoutOf(dir).recordFile)) return [];

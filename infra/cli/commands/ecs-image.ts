@@ -11,9 +11,9 @@ import { renderTable, right } from '../ui/table.ts';
 import { formatBytes, formatTime } from '../ui/units.ts';
 import { verb } from '../ui/verb.ts';
 
-/** `feitian ecs image …`: the disks from which machines are made. */
+/** `feitian ecs image …`: disk images from which guests (VMs and containers) are created. */
 export function registerImages(ecs: Command): void {
-  const image = ecs.command('image').description('disks from which machines are made');
+  const image = ecs.command('image').description('disk images from which VMs and containers are made');
 
   verb(image, 'ls', 'list the images', 'feitian ecs image ls').run(onPangu, (pangu: PanguClient) => listImages(pangu), listText);
 
@@ -45,7 +45,7 @@ export function registerImages(ecs: Command): void {
     .option('--name <name>', 'name of the image', 'debian')
     .option('--suite <suite>', 'release of Debian', 'bookworm')
     .option('--include <packages>', 'more packages, separated by commas', (text, before: string[] = []) => [...before, ...list(text)])
-    .option('--mirror <url>', "the only source of packages, also for the machines (default: Debian's servers, with security updates)")
+    .option('--mirror <url>', "the only source of packages, also for the guests (default: Debian's servers, with security updates)")
     .run(
       onPangu,
       async (pangu: PanguClient, system: string, options: DebianOptions & { name: string }) => {
@@ -59,7 +59,7 @@ export function registerImages(ecs: Command): void {
   verb(
     image,
     'remove <name>',
-    'move an image to the trash; machines that were made from it are not affected',
+    'move an image to the trash; guests that were made from it are not affected',
     'feitian ecs image remove web',
   ).run(
     onPangu,

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { action } from '../ui/action.ts';
 import { runKeeper } from '../ui/run-keeper.ts';
 
-/** Internal command: the keeper of one machine, which Dayu's agent starts. */
+/** Internal command that Dayu's agent starts: runs the keeper, the process that supervises one guest (VM or container). */
 export function registerKeep(ecs: Command): void {
   ecs.command('keep <name> <id>', { hidden: true }).action(action(keep));
 }

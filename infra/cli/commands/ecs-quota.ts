@@ -29,16 +29,16 @@ function cores(text: string): number {
   return Number(text);
 }
 
-/** `feitian ecs quota`: what the machines of a quota group may have. */
+/** `feitian ecs quota`: shows and sets the resource limits for the guests (VMs and containers) of a quota group. */
 export function registerQuota(ecs: Command): void {
   verb(
     ecs,
     'quota [group]',
-    'show what the machines of each quota group have, or set limits; "none" removes one. Stopped machines and snapshots count too',
+    'show what the guests of each quota group use, or set limits; "none" removes one. Stopped guests and snapshots count too',
     'feitian ecs quota',
     'feitian ecs quota research --machines 10 --cpu 16 --memory 64g --disk 1t',
   )
-    .option('--machines <number>', 'how many machines', orNone(wholeNumber))
+    .option('--machines <number>', 'how many guests', orNone(wholeNumber))
     .option('--cpu <cores>', 'their processors', orNone(cores))
     .option(
       '--memory <size>',
@@ -70,7 +70,7 @@ async function quota({ nuwa }: Membership, group: string | undefined, options: Q
 }
 
 function usesText(uses: readonly GroupUse[]): string {
-  if (uses.length === 0) return 'there are no machines, and no limits';
+  if (uses.length === 0) return 'there are no guests, and no limits';
   const text = { machines: String, cpu: String, memoryMiB: (mib: number) => formatBytes(mib * MIB), diskBytes: formatBytes };
   const rows = uses.map(({ group, used, limits }) => [
     group,
@@ -81,5 +81,5 @@ function usesText(uses: readonly GroupUse[]): string {
         .join(' of '),
     ),
   ]);
-  return renderTable(['quota group', right('machines'), right('cpu'), right('memory'), right('disk')], rows);
+  return renderTable(['quota group', right('guests'), right('cpu'), right('memory'), right('disk')], rows);
 }

@@ -9,12 +9,12 @@ import { type VerbOptions, verb } from '../ui/verb.ts';
 
 type RuleOptions = VerbOptions & { routerPort?: number };
 
-/** `feitian ecs allow` and `deny`: who may reach which port. */
+/** `feitian ecs allow` and `deny`: firewall rules for guests (VMs and containers). */
 export function registerRules(ecs: Command): void {
   verb(
     ecs,
     'allow <from> <to:port>',
-    `open a TCP port of a machine or group to another one, to jobs and services on the "${NODES}", or to "${OUTSIDE}" at the router; or let a machine reach a private address`,
+    `open a TCP port of a guest or group to another one, to jobs and services on the "${NODES}", or to "${OUTSIDE}" at the router; or let a guest reach a private address`,
     'feitian ecs allow web db:5432',
     `feitian ecs allow ${NODES} db:5432`,
     `feitian ecs allow ${OUTSIDE} dev:80 --router-port 8080`,
@@ -33,12 +33,12 @@ function change(allow: boolean, from: string, target: string, { dir, routerPort 
   const [, to, digits] = /^(.+):(\d+)$/.exec(target) ?? [];
   if (to === undefined) throw new UsageError(`"${target}" has no port; write it as NAME:PORT, such as db:5432`);
   const rule = { allow, port: Number(digits), routerPort };
-  // Names begin with a letter.
+  // Guest names begin with a letter, so a leading digit means an IP address.
   const [own, other] = /^\d/.test(to) ? [from, { to }] : [to, { from }];
   if (own === OUTSIDE || own === NODES)
-    throw new UsageError(`"${own}" can only reach machines. Machines reach public addresses without a rule`);
+    throw new UsageError(`"${own}" can only reach guests. Guests reach public addresses without a rule`);
   const choose = (members: Machine[]): Machine[] => {
-    if (routerPort !== undefined && members.length > 1) throw new UsageError(`--router-port leads to one machine, and ${own} is a group`);
+    if (routerPort !== undefined && members.length > 1) throw new UsageError(`--router-port leads to one guest, and ${own} is a group`);
     const affected = members.filter((each) => allow || hasRule(each, { ...rule, ...other }));
     return affected.length > 0 ? affected : members;
   };
