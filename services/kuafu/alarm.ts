@@ -5,7 +5,7 @@ export interface Alarmed extends Due {
   due(): void;
 }
 
-/** Calls `due` of each item when its time has come. One timer serves all items, and there is none while nothing is waiting. */
+/** Calls each item's `due` when its deadline passes. One timer serves all items, and no timer runs while there are none. */
 export class Alarm {
   readonly #clock: Clock;
   readonly #wheel = new DeadlineWheel<Alarmed>();

@@ -1,7 +1,7 @@
 /**
- * A pool of large buffers. The garbage collector counts every new buffer and scans the whole heap every few tens of MiB: ten times a second at
- * 500 MB/s, and for longer the more memory the process uses. Callers that move bulk data and know when an attachment is no longer needed return
- * it here. Not returning it only costs speed.
+ * A pool of large buffers. The garbage collector counts every new buffer and scans the whole heap every few tens of MiB: ten times a second at 500
+ * MB/s, and for longer the more memory the process uses. Callers that move bulk data return an attachment's buffer to the pool when they are done
+ * with it. Not returning it only costs speed.
  */
 const STEP_BYTES = 64 * 1024;
 /** Maximum size of unused buffers that are kept. */
@@ -42,7 +42,7 @@ export class BufferPool {
     const free = this.#free.get(whole.length);
     if (free) free.push(whole);
     else this.#free.set(whole.length, [whole]);
-    // Drop the sizes first that were not requested for the longest time.
+    // Evict the least recently requested sizes first.
     for (const [capacity, old] of this.#free) {
       if (this.#freeBytes <= this.#keptBytesMax) break;
       this.#freeBytes -= capacity;
@@ -58,7 +58,7 @@ export function takeAttachmentBuffer(bytes: number): Buffer {
   return attachments.take(bytes);
 }
 
-/** The buffer to return to the pool when a socket has sent the bytes of the key. */
+/** For each outgoing attachment, the pooled buffer to release once a socket has sent it. */
 const lent = new WeakMap<Uint8Array, Uint8Array>();
 
 /**
@@ -69,7 +69,7 @@ export function recycleWhenSent(attachment: Uint8Array, buffer: Uint8Array = att
   lent.set(attachment, buffer);
 }
 
-/** Returns a function that code which writes to a socket must call when the bytes are in the kernel. */
+/** Returns a callback that recycles the buffer of `piece`, if it has one. The socket writer must call it once the bytes are in the kernel. */
 export function sentOf(piece: Uint8Array): (() => void) | undefined {
   const buffer = lent.get(piece);
   if (!buffer) return undefined;

@@ -47,7 +47,7 @@ export function createKuafuClient(options: KuafuClientOptions = {}): KuafuClient
   return new Client(options);
 }
 
-/** The target of calls through one `service(contract, address)`. */
+/** The destination and options shared by all calls of one `service(contract, address)` client. */
 interface Target {
   address: string;
   /** The identity with which calls are made. */
@@ -70,7 +70,7 @@ interface Callee {
   readonly target: Target;
 }
 
-/** One call, with what its tries have shown so far. */
+/** One call, with the state carried from attempt to attempt. */
 interface Call extends Callee {
   readonly request: unknown;
   readonly options: CallOptions;
@@ -80,14 +80,14 @@ interface Call extends Callee {
   readonly idempotent: boolean;
   readonly trace: string | undefined;
   readonly deadlineMs: number;
-  /** A stream may last for ever; getting it under way may not. */
+  /** Deadline for opening the call. A stream may run forever, but opening it is always time-limited. */
   readonly openUntilMs: number;
-  /** Read again only after something was waited for: a look at the clock is a hundredth of a call. */
+  /** Cached time, refreshed only after an await: reading the clock costs about 1% of a call. */
   nowMs: number;
   tries: number;
   /** Instances that were tried in this round. */
   tried: Set<string> | undefined;
-  /** How many of the tried instances said that others may do better. */
+  /** Number of tried instances that failed with one of the `elsewhere` codes. */
   declined: number;
   failure: unknown;
   /** The version of the credentials that were sent last. */
@@ -95,15 +95,16 @@ interface Call extends Callee {
   shownAgain: boolean;
 }
 
-/** How far one try of a call has come. */
+/** Progress of one attempt of a call. */
 interface Progress {
   choice: Choice;
   readonly untilMs: number;
-  /** Counted as under way at its instance. */
+  /** The attempt is counted as pending at its instance. */
   begun: boolean;
   sent: boolean;
 }
 
+/** The RPC client: resolves addresses, picks an instance for each call, and retries failed attempts until the deadline. */
 class Client implements KuafuClient {
   readonly #resolver: Resolver | undefined;
   readonly #identity: Identity | undefined;
@@ -136,7 +137,7 @@ class Client implements KuafuClient {
     this.#clock = clock;
     this.#random = random;
     this.#alarm = new Alarm(clock);
-    setMaxListeners(0, this.#closing.signal); // one for each call that pauses
+    setMaxListeners(0, this.#closing.signal); // one listener for each call in backoff
     const ways = transportsThrough(proxy, { tls, transports, log, clock });
     this.#connections = new Connections({ clock, random, log, alarm: this.#alarm, transports: ways, silenceMs });
     this.#instances = new Instances(() => clock.monotonicMs());
@@ -195,7 +196,7 @@ class Client implements KuafuClient {
     return new ClientStream({ what, method, meter: callee.meter, unread: this.#unread, nowMs, signal: options.signal, call });
   }
 
-  /** Tries until there is a reply, or an error that is the caller's to hear. */
+  /** Retries until there is a reply, or an error that must be passed to the caller. */
   async #call(callee: Callee, request: unknown, options: CallOptions = {}, stream?: ClientStream): Promise<unknown> {
     const { contract, name, method, meter, target } = callee;
     const { timeoutMs = TIMEOUT_MS_DEFAULT, tryTimeoutMs = target.tryTimeoutMs, trace = currentTrace() } = options;
@@ -245,7 +246,7 @@ class Client implements KuafuClient {
   #assertMayTry({ what, options: { signal }, openUntilMs, nowMs, failure }: Call): void {
     if (this.#closed) throw new KuafuError('Unavailable', `${what}: the client is closed`);
     if (signal?.aborted) throw new KuafuError('Cancelled', `${what} was cancelled`, { cause: signal.reason });
-    // What went wrong says more than that it took too long.
+    // The last failure is more informative than a timeout.
     if (openUntilMs <= nowMs) throw failure ?? new KuafuError('DeadlineExceeded', `${what}: no time left to call`);
   }
 
@@ -293,19 +294,22 @@ class Client implements KuafuClient {
     return await once.promise;
   }
 
-  /** What a failed try means for its instance and for the call. @returns how long to wait before the next try. Throws the error for the caller if there is none. */
+  /**
+   * Records a failed attempt for its instance and decides whether to retry. Returns the delay before the next attempt, or throws the caller's error
+   * if there is to be none.
+   */
   #pauseAfter(call: Call, { choice, untilMs, begun, sent }: Progress, error: unknown): number {
     const { target, what, idempotent, stream, deadlineMs, tries } = call;
     const nowMs = this.#clock.monotonicMs();
     call.nowMs = nowMs;
     const broke = error instanceof Broken || error instanceof Silent;
-    // A try whose time was up, while the call has more, or one that was given up for another instance.
+    // The attempt timed out before the call's deadline, or was abandoned for another instance.
     const unanswered =
       error instanceof Silent ||
       (untilMs < deadlineMs && nowMs < deadlineMs && error instanceof KuafuError && error.code === 'DeadlineExceeded');
     const unsent = !sent && error instanceof KuafuError && (error.code === 'Unavailable' || unanswered);
     const declines = idempotent && hasCode(error, ...target.elsewhere);
-    // The credentials ended, and there are new ones by now. Such a call never ran.
+    // The credentials were rejected and have been renewed since. Such a call never ran, so retry it once.
     if (hasCode(error, 'Unauthenticated') && !call.shownAgain && call.shownVersion !== target.identity?.version) {
       if (begun) this.#instances.end(choice.address, 'answered');
       call.shownAgain = true;
@@ -315,10 +319,10 @@ class Client implements KuafuClient {
     call.failure = failure;
     const facts = { broke: broke || unanswered, neverRan: unsent || declines || neverRan(error) };
     if (begun) this.#instances.end(choice.address, outcomeOf(error, facts, unanswered), retryAfterMs(error));
-    // It did not answer, or cannot now; one that has too much to do is where it is.
+    // The instance is unreachable or unavailable, so its address may be stale. An overloaded instance still has the right address.
     const away = facts.broke || (facts.neverRan && !hasCode(error, 'Overloaded'));
     if (away && target.named && choice.address !== target.address) this.#resolver!.suspect(target.address, choice.address);
-    // What a handler has begun to hear cannot be said again.
+    // A stream cannot be replayed once the handler has started to receive it.
     const heard = stream !== undefined && !stream.outgoing.mayReopen;
     if (heard || !mayRetry(facts, { idempotent, manyInstances: target.manyInstances, tries })) throw failure;
     const tried = (call.tried ??= new Set());
@@ -342,7 +346,7 @@ class Client implements KuafuClient {
     return pickInstance(target.pick, addresses, facts, target.picks);
   }
 
-  /** Waits for shared work at most until the call's deadline. The work continues for other callers. */
+  /** Waits for `work`, which other calls share, until this call's deadline at most. The work continues for the other calls. */
   #within<T>(work: Promise<T>, what: string, deadlineMs: number, signal: AbortSignal | undefined, late = 'no connection'): Promise<T> {
     return new Promise((resolve, reject) => {
       const settled = (): void => {

@@ -30,7 +30,7 @@ export function decodeBody(body: Buffer): unknown {
   return packr.unpack(wholeOf(body), { start: body.byteOffset, end: body.byteOffset + body.length });
 }
 
-/** The same, but returns the problem instead of throwing. */
+/** Like `decodeBody`, but returns the problem instead of throwing. */
 export function tryDecodeBody(body: Buffer): { readonly value: unknown; readonly problem: string | undefined } {
   try {
     return { value: decodeBody(body), problem: undefined };
@@ -44,7 +44,7 @@ export function goAwayReason(frame: { body: Buffer }): string {
   try {
     body = decodeBody(frame.body);
   } catch {
-    // without a reason, then
+    // an undecodable body gives no reason
   }
   return String((body as { reason?: unknown } | undefined)?.reason ?? 'no reason given');
 }
@@ -52,8 +52,8 @@ export function goAwayReason(frame: { body: Buffer }): string {
 let whole: Buffer = Buffer.alloc(0);
 
 /**
- * The memory that contains a body, as one Buffer. The decoder creates a DataView for each new buffer, which costs as much as decoding a small
- * body.
+ * Returns the whole ArrayBuffer behind `body` as one cached Buffer. The decoder creates a DataView for each new buffer, which costs as much as
+ * decoding a small body.
  */
 function wholeOf(body: Buffer): Buffer {
   if (body.buffer !== whole.buffer) whole = Buffer.from(body.buffer);

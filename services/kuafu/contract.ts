@@ -3,10 +3,10 @@ import { type ErrorClass, FeitianError } from '../base/errors.ts';
 import type { Caller, Identity } from './guard-contract.ts';
 
 /**
- * Kuafu's public words. A service is declared once, in its room's `contract.ts`, with `defineService`; the types of its
- * client and of its handlers follow from that declaration. A call is one request and one reply, both of which may carry one
- * *attachment*, raw bytes outside the MessagePack body that are never copied or decoded; between them a *stream method* carries any number of messages
- * either way, each with an attachment of its own, within the credit that its reader gives.
+ * Public types of Kuafu, the RPC layer. A service is declared once, in its module's `contract.ts`, with `defineService`; the types of its client and
+ * handlers follow from that declaration. A call is one request and one reply. Each may carry an *attachment*: raw bytes outside the MessagePack body
+ * that are never copied or decoded. Between request and reply, a *stream method* carries any number of messages in both directions, each with its own
+ * attachment, under credit-based flow control.
  */
 export const KUAFU_CODES = [
   'Cancelled', // the caller cancelled the call
@@ -77,7 +77,7 @@ export interface ServiceContract<Methods extends Record<string, AnyMethod> = Rec
   readonly errors: ErrorClass;
 }
 
-/** For requests and responses that say nothing more. */
+/** Default schema of requests and responses: an empty object. */
 const NOTHING = z.object({});
 
 interface MethodSpec<Request extends z.ZodType, Response extends z.ZodType> {
@@ -146,25 +146,28 @@ export interface CallOptions {
    * `timeoutMs`
    */
   tryTimeoutMs?: number;
-  /** For long polls and the like, whose caller notices in another way that the server hangs. Their first try causes a ping only every 5 s, whatever `silenceMs` is. */
+  /**
+   * For long polls and similar calls, whose caller has another way to detect a hung server. The first attempt of such a call causes a ping only every
+   * 5 s, whatever `silenceMs` is.
+   */
   patient?: boolean;
   signal?: AbortSignal;
   attachment?: Attachment;
-  /** W3C traceparent of the call. @default that of the running code (services/base/trace.ts) */
+  /** W3C traceparent of the call. @default the current trace (services/base/trace.ts) */
   trace?: string;
   /** Determines the order if connection or server have more work than they can do at once. @default normal */
   priority?: Priority;
 }
 
-/** `low`: bulk transfers that can wait, and are refused first under load. `high`: small calls on which others depend, such as heartbeats. */
+/** `low`: bulk transfers that can wait, and are shed first under load. `high`: small calls on which other work depends, such as heartbeats. */
 export const PRIORITIES = ['low', 'normal', 'high'] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
 /**
- * How the instance for a call is chosen, among those that this call has not tried and that are not known to have problems:
+ * Load-balancing rule. It chooses among the healthy instances that this call has not tried.
  *
- *   roundRobin  the next one in turn
- *   one         always the same until it fails: it sees its own earlier changes, and there are fewer connections
+ * - `roundRobin`: the next instance in turn.
+ * - `one`: the same instance until it fails, so the client reads its own writes and needs fewer connections.
  */
 export type PickRule = 'roundRobin' | 'one';
 
@@ -173,7 +176,7 @@ export interface ServiceOptions {
   pick?: PickRule;
   /** Default for all calls of this client. */
   tryTimeoutMs?: number;
-  /** Codes of the service's own errors that only concern one instance. Idempotent methods then try the other instances before they fail. */
+  /** Error codes of the service that concern only the answering instance. On these, idempotent methods try the other instances before they fail. */
   elsewhere?: readonly string[];
 }
 
@@ -207,7 +210,7 @@ export interface StreamMessage<T> {
 export interface StreamCall<Up, Down, Response> extends AsyncIterable<StreamMessage<Down>> {
   /** Rejects if the call has ended, with the reason. */
   send(body: Up, attachment?: Attachment): Promise<void>;
-  /** Ends the messages of this side. */
+  /** Half-closes the stream: the caller sends no more messages. */
   end(): void;
   /** The handler's reply, after its last message. Rejects if the call fails. It may be ignored: it never causes an unhandled rejection. */
   readonly reply: Promise<Response>;

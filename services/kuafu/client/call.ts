@@ -28,7 +28,7 @@ export class CallTry implements PendingCall, Alarmed {
   readonly #alarm: Alarm;
   readonly #signal: AbortSignal | undefined;
   readonly id: number;
-  /** Called when the server is silent. Only calls that can be repeated have it, see PendingCall. */
+  /** Called when the server is unresponsive. Set only for idempotent calls; see `PendingCall.silent`. */
   readonly silent: ((reason: string) => void) | undefined;
   readonly othersLeft: boolean;
   readonly patient: boolean;

@@ -17,7 +17,7 @@ export interface PendingCall {
   /** An error frame arrived. */
   failed(frame: Frame): void;
   broken(reason: string): void;
-  /** The number of the caller's credentials on this connection, see `slotOf`. */
+  /** Slot number of the caller's credentials on this connection; see `slotOf`. */
   readonly slot: number;
   /**
    * Called when the peer has not responded for a while, for a call that can be repeated elsewhere or over another connection. The peer may still
@@ -26,28 +26,25 @@ export interface PendingCall {
   silent?(reason: string): void;
   /** Another instance could answer the call. */
   readonly othersLeft?: boolean;
-  /** See CallOptions. */
+  /** See `CallOptions.patient`. */
   readonly patient?: boolean;
   /** Called when data or credit for a stream arrived. Returns a description of the error if the frame is invalid. */
   streamed?(frame: Frame): string | undefined;
 }
 
 /**
- * TCP alone needs minutes to notice that a machine has lost power. So a connection with pending replies is checked periodically. If nothing has
- * arrived since the last check, a ping is sent:
+ * Keepalive. TCP alone needs minutes to notice that a host has lost power, so a connection with pending replies is checked periodically, and pinged
+ * if nothing has arrived since the last check.
  *
- *   silenceMs          interval between checks; configurable
- *   LOOK_MS_QUICK      shorter interval while there are calls that another instance could answer, or that could bypass a proxy (Detour)
- *   SILENT_MS          after this long without any data, such calls are repeated elsewhere, and a way around the proxy is tried. A garbage
- *                      collection or a busy processor blocks an event loop for a few hundred milliseconds. If it takes longer, such a call runs
- *                      twice, which is allowed
- *   2 × silenceMs      after this long, the connection counts as broken, with all of its calls
+ * - `silenceMs`: the interval between checks; configurable.
+ * - CHECK_MS_QUICK: a shorter interval, used while there are calls that another instance could answer or that could bypass a proxy.
+ * - SILENT_MS: after this long without data, such calls are retried elsewhere, and a direct connection is tried. Garbage collection or a busy CPU
+ *   blocks an event loop for a few hundred milliseconds; after a longer stall such a call runs twice, which is allowed.
+ * - 2 × `silenceMs`: after this long, the connection and all its calls count as broken.
  *
- * While all pending calls are `patient` and the peer was heard at the last check, the connection rests: the next check comes after
- * SILENCE_MS_DEFAULT.
+ * While all pending calls are `patient` and the peer responded before the last check, the next check comes after SILENCE_MS_DEFAULT.
  *
- * A check never adds more than the interval between two checks, however late it runs: if this process itself was suspended, the peer was not
- * silent.
+ * A check adds at most one interval to the silent time, however late it runs: if this process was suspended, the peer was not silent.
  */
 export const SILENCE_MS_DEFAULT = 5_000;
 const LOOK_MS_QUICK = 1_000;
@@ -66,7 +63,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   readonly #alarm: Alarm;
   readonly #nowMs: () => number;
   readonly #onClosed: () => void;
-  /** Called at each check that finds the peer silent, or a proxy in between hanging. */
+  /** Called at each check that finds the peer silent or the proxy hung. */
   readonly #onSilent: () => void;
   readonly #silenceMs: number;
   /** The connection was closed because nothing arrived, not even a reply to a ping. */
@@ -74,14 +71,14 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   readonly #pending = new Map<number, PendingCall>();
   #state: 'greeting' | 'open' | 'leaving' | 'closed' = 'greeting';
   #lastId = 0;
-  /** How much each stream may send at its start, according to the server's hello. */
+  /** Initial flow-control window of each stream, from the server's hello. */
   windowBytes = 0;
   #greeted!: { resolve: () => void; reject: (error: Error) => void };
   /** Undefined if the server does not authenticate callers. */
   #slots: Slots | undefined;
   #leavingReason: string | undefined;
   /**
-   * State of the silence check: the time of the next one, how much silence it may add, the bytes received at the last one, and how long nothing
+   * Keepalive state: the time of the next check, whether one is scheduled, its interval, the bytes received at the last check, and how long nothing
    * has arrived.
    */
   atMs = 0;
@@ -89,13 +86,13 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   #lookMs = 0;
   #receivedBytesSeen = 0;
   #silentMs = 0;
-  /** The number of running calls that could be answered in another way. */
+  /** Number of pending calls that could move to another instance or to a direct connection. */
   #movable = 0;
-  /** The number of running calls that are not patient. */
+  /** Number of pending calls without the `patient` option. */
   #urgent = 0;
   #isResting = false;
 
-  /** The room for messages of streams, see Wire. */
+  /** Backpressure for the messages of this connection's streams; see `Wire`. */
   readonly room: SendRoom;
   readonly #unsent: Unsent;
 
@@ -127,7 +124,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     return this.#state === 'open';
   }
 
-  /** False after so much silence that calls are repeated elsewhere. */
+  /** False once the peer has been silent for SILENT_MS, when calls are retried elsewhere. */
   get audible(): boolean {
     return this.#silentMs < SILENT_MS;
   }
@@ -137,7 +134,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     return this.#channel.detour;
   }
 
-  /** A better connection to the same peer exists. Calls that can be repeated move there; the others may still be answered here. */
+  /** Retires this connection in favour of a better one to the same peer. Idempotent calls are retried there; the rest may still be answered here. */
   leave(reason: string): void {
     if (this.#state !== 'open') return;
     this.#state = 'leaving';
@@ -158,15 +155,12 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     });
   }
 
-  /**
-   * The number with which to make a call as this identity. Call it directly before the call, because unused numbers can be given to other
-   * identities.
-   */
+  /** Returns the credential slot for a call as this identity. Call it immediately before sending, because an idle slot can be reassigned. */
   slotOf(identity: Identity | undefined): number {
     return identity && this.#slots ? this.#slots.slotOf(identity, this.#nowMs()) : 0;
   }
 
-  /** The server refused the credentials with this number. */
+  /** Records that the server rejected the credentials in this slot. */
   slotRefused(slot: number): void {
     this.#slots?.refused(slot, this.#nowMs());
   }
@@ -262,7 +256,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     const heard = this.#channel.receivedBytes !== this.#receivedBytesSeen;
     this.#silentMs = heard ? 0 : this.#silentMs + this.#lookMs;
     if (this.#state === 'closed') return;
-    // A silent peer is pinged until it responds or counts as gone. Nobody calls it meanwhile.
+    // A silent peer is pinged until it responds or is declared dead, even with no calls pending.
     if (this.#pending.size === 0 && this.audible) return;
     if (this.#silentMs >= this.#goneMs) {
       this.silent = true;
@@ -311,7 +305,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
 
   #newSlots(challenge: { cluster: string; nonce: Uint8Array }): Slots {
     const { binding } = this.#channel;
-    // With high priority, so that no call overtakes it.
+    // Credentials are sent with high priority, so that no call overtakes them.
     const send = (slot: number, body: Uint8Array): void =>
       this.#channel.send({ kind: FRAME_KINDS.identify, flags: FLAGS.high, id: slot, body });
     const inUse = (): Set<number> => new Set([...this.#pending.values()].map((pending) => pending.slot));

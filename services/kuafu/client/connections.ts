@@ -12,7 +12,7 @@ import type { Channel } from '../transport.ts';
 import { type Transports, transportOf } from '../transports/index.ts';
 import { ClientConnection, SILENCE_MS_DEFAULT } from './connection.ts';
 
-/** Timeout for a connection and its hello, because a machine that is down does not answer at all. */
+/** Timeout for connecting and the handshake, because a host that is down does not answer at all. */
 const CONNECT_MS_MAX = 3_000;
 /** A refused connection costs the peer almost nothing, so retry soon, but not in a loop. */
 const CONNECT_BACKOFF = { firstMs: 20, maxMs: 1_000 };
@@ -41,7 +41,7 @@ export class Connections {
 
   constructor(options: { clock: Clock; random: Random; log: Logger; alarm: Alarm; transports?: Transports; silenceMs?: number }) {
     this.#options = options;
-    setMaxListeners(0, this.#closing.signal); // one for each connection that is being made
+    setMaxListeners(0, this.#closing.signal); // one listener for each connection attempt
   }
 
   /** The open connection to this address, if there is one. */
@@ -50,14 +50,14 @@ export class Connections {
     return connection?.open && !this.#hadBetterGoAround(address, connection) ? connection : undefined;
   }
 
-  /** False if the last attempts failed and the next one is not due yet, or if the connection is silent. */
+  /** False during the backoff after a failed connection attempt, or while the peer is silent. */
   promising(address: string): boolean {
     const place = this.#places.get(address);
     if (!place) return true;
     return place.backoffUntilMs <= this.#options.clock.monotonicMs() && (place.connection?.audible ?? true);
   }
 
-  /** Concurrent callers share one attempt. Rejects at once with the last error during the pause after a failure. */
+  /** Concurrent callers share one attempt. During the backoff after a failure, rejects at once with the last error. */
   connect(address: string): Promise<ClientConnection> {
     let place = this.#places.get(address);
     if (!place) {
@@ -76,7 +76,7 @@ export class Connections {
     ));
   }
 
-  /** The peer is silent, or the proxy in between hangs, and the direct way did not fail a moment ago. */
+  /** Whether to bypass the proxy: the peer is silent or the proxy is hung, and no direct attempt has failed recently. */
   #hadBetterGoAround(address: string, { detour, audible }: ClientConnection): boolean {
     if (detour === undefined || (audible && !detour.wanted)) return false;
     return this.#places.get(address)!.backoffUntilMs <= this.#options.clock.monotonicMs();

@@ -17,7 +17,7 @@ export function encodeRequest(
   trace: string | undefined,
   attachment: Attachment | undefined,
 ): Uint8Array {
-  // A server would close the connection because of it.
+  // A server would close the connection if it received NaN.
   if (Number.isNaN(remainingMs)) throw new KuafuError('InvalidRequest', `${service}.${method}: the time that it may take is no number`);
   const leftMs = Math.min(remainingMs, NO_DEADLINE_MS);
   let body: Uint8Array;

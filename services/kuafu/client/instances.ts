@@ -2,8 +2,8 @@ import { type Breaker, begin, CLOSED, end, isBlank, lets, type Outcome } from '.
 import { totals } from '../meter.ts';
 
 /**
- * What a client knows about each instance besides its connection: the number of pending replies, recent failures (core/breaker.ts), and whether
- * it asked for a pause (`Overloaded`).
+ * What a client tracks for each instance besides its connection: the number of pending replies, the circuit breaker (core/breaker.ts), and the delay
+ * that the instance requested with `Overloaded`.
  *
  * Invariant: an instance without pending replies or recent failures is soon forgotten, so old addresses do not accumulate.
  */
@@ -39,7 +39,7 @@ export class Instances {
     if (instance.breaker !== CLOSED) instance.breaker = begin(instance.breaker, this.#nowMs());
   }
 
-  /** An attempt has ended; `restMs`: the instance asked for a pause of this length. */
+  /** Records the end of an attempt. `restMs` is the retry-after delay that the instance requested. */
   end(address: string, outcome: Outcome, restMs = 0): void {
     const instance = this.#byAddress.get(address);
     if (!instance) return;

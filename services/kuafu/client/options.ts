@@ -22,8 +22,8 @@ export interface KuafuClientOptions {
   /** A peer with pending replies that is silent for this long gets a ping. After the same time again, its connection is closed. @default 5 s */
   silenceMs?: number;
   /**
-   * `unix:///path` of this machine's proxy. Other machines are connected through it while it is available. @default the address set with
-   * `useProxy`, or `none`
+   * `unix:///path` of this host's proxy. Connections to other hosts go through it while it is available.
+   * @default the address set with `useProxy`, or `none`
    */
   proxy?: string;
 }

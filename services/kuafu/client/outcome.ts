@@ -2,13 +2,13 @@ import { hasCode } from '../../base/errors.ts';
 import { KuafuError } from '../contract.ts';
 import type { Outcome } from '../core/breaker.ts';
 
-/** Maximum pause that a server can request, because the caller has its own deadline. */
+/** Cap on the retry-after delay that a server can request, because the caller has its own deadline. */
 const RETRY_AFTER_MS_MAX = 1_000;
 
-/** What a failed attempt says about the instance. */
+/** Classifies a failed attempt for the instance's circuit breaker. */
 export function outcomeOf(error: unknown, facts: { broke: boolean; neverRan: boolean }, unanswered: boolean): Outcome {
   if (unanswered) return 'unanswered';
-  // An instance that cannot take calls has failed, whoever reports it.
+  // An instance that cannot take calls counts as failed, whether the client or the server detects it.
   if (facts.broke || (facts.neverRan && hasCode(error, 'Unavailable'))) return 'broke';
   // If the caller gave up, the instance may have been about to answer.
   return hasCode(error, 'Cancelled', 'DeadlineExceeded') ? 'abandoned' : 'answered';

@@ -2,8 +2,8 @@ import { hasCode, messageOf } from '../../base/errors.ts';
 import { KuafuError, type Resolver } from '../contract.ts';
 
 /**
- * Returns the instances of a `nuwa://` address, at least one. Errors: Unavailable; PermissionDenied and Unauthenticated are passed on, so that a
- * caller without rights does not get the message that there is no instance.
+ * Returns the instances of a `nuwa://` address, at least one. Throws Unavailable, except that PermissionDenied and Unauthenticated are passed on, so
+ * that a caller without permission is not told that no instance exists.
  */
 export async function resolveAll(resolver: Resolver, address: string, signal: AbortSignal | undefined): Promise<string[]> {
   let addresses: string[];

@@ -29,9 +29,9 @@ export class Slots {
   readonly #send: (slot: number, body: Uint8Array) => void;
   /** Slots of running calls. Only called when all slots have been used. */
   readonly #inUse: () => ReadonlySet<number>;
-  /** The identity that was sent the longest time ago is first. */
+  /** Ordered by when the identity was sent, oldest first. */
   readonly #shown = new Map<Identity, Shown>();
-  /** Slots of identities that have a newer one. */
+  /** Slots whose credentials were replaced by newer ones, and that can be reused. */
   readonly #left: number[] = [];
   #given = 0;
 
@@ -48,7 +48,7 @@ export class Slots {
   slotOf(identity: Identity, nowMs: number): number {
     const shown = this.#shown.get(identity);
     if (shown?.version === identity.version && !isDue(shown, nowMs)) return shown.slot;
-    // Read the version before the credentials. If they change meanwhile, they are sent once too often, but never too rarely.
+    // Read the version before the credentials: if they change in between, they are resent needlessly, but an update is never missed.
     const { version } = identity;
     const body = this.#present(identity);
     const slot = this.#take();

@@ -106,7 +106,7 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   }
 }
 
-/** One attempt to open a stream over one connection, and everything that follows. */
+/** One attempt to open a stream over one connection. Once the stream is open, it receives the stream's frames. */
 export class StreamTry extends CallTry {
   readonly #stream: ClientStream;
   readonly #connection: ClientConnection;

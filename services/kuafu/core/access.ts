@@ -10,7 +10,7 @@ export interface Refusal {
   readonly code: 'Unauthenticated' | 'PermissionDenied' | 'Overloaded';
   readonly operation: string;
   readonly resource: string;
-  /** One sentence. */
+  /** The reason, as one sentence. */
   readonly reason: string;
   /** When the caller may try again. Only an `Overloaded` refusal has it. */
   readonly retryAfterMs?: number;
@@ -28,7 +28,7 @@ export function refuseCaller(access: Access | undefined, caller: Caller, failure
   return { code: 'Unauthenticated', operation: operationOf(access), resource: NO_RESOURCE, reason };
 }
 
-/** A call without resources counts too. It is charged to the token's limits for the subsystem: `pangu-chunk.read` to limits for `pangu://`. */
+/** Rate-limits a call that names no resources. It is charged to the token's limits for the subsystem: `pangu-chunk.read` to those for `pangu://`. */
 export function refuseOverSubsystemLimit(access: Access, what: string, bytes: number, caller: Caller): Refusal | undefined {
   return access === 'identified' ? refuseOverLimit(what.split(/[-.]/, 1)[0]!, [], bytes, caller) : undefined;
 }
@@ -44,7 +44,7 @@ export function refuseResources(operation: string, resources: string | readonly 
   return undefined;
 }
 
-/** Checks the caller's limits for an allowed call, which counts from now on. */
+/** Checks the caller's rate limits for an authorized call, and charges the call to them. */
 export function refuseOverLimit(
   operation: string,
   resources: string | readonly string[],

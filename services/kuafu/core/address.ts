@@ -5,7 +5,7 @@ export type Address =
   | { scheme: 'tcp'; host: string; port: number }
   /** TCP with TLS 1.3; both sides present certificates. */
   | { scheme: 'tls'; host: string; port: number }
-  /** A socket in the file system, for processes on the same machine. The path is absolute. */
+  /** A Unix socket, for processes on the same host. The path is absolute. */
   | { scheme: 'unix'; path: string }
   | { scheme: 'mem'; name: string }
   /** An address without `instance` (with a final `/`) means any instance. */

@@ -43,11 +43,11 @@ const IN_ROW_MAX = 3;
 const WINDOW_MS = 10_000;
 const WINDOW_TRIES_MIN = 20;
 const FAILED_SHARE_MAX = 1 / 2;
-/** Short at first, so that a brief pause costs little; doubled each time, so that a machine that is down only costs a call now and then. */
+/** Initial open time, short so that a brief pause costs little. It doubles each time, so that a dead host costs only an occasional call. */
 const OPEN_MS = 500;
 const OPEN_MS_MAX = 8_000;
 
-/** Whether a call should be sent there if there is a choice. */
+/** Whether the breaker lets a call through to its instance. */
 export function lets(breaker: Breaker, nowMs: number): boolean {
   switch (breaker.kind) {
     case 'closed':
@@ -64,13 +64,13 @@ export function isBlank(breaker: Breaker, nowMs: number): boolean {
   return breaker.kind === 'closed' && (breaker.failed === 0 || nowMs - breaker.sinceMs > WINDOW_MS);
 }
 
-/** A call is being sent there. */
+/** Returns the breaker's state after a call to its instance starts. */
 export function begin(breaker: Breaker, nowMs: number): Breaker {
   if (breaker.kind === 'closed' || !lets(breaker, nowMs)) return breaker;
   return { kind: 'halfOpen', probing: true, times: breaker.times };
 }
 
-/** A call that was sent there has ended. */
+/** Returns the breaker's state after a call to its instance ends. */
 export function end(breaker: Breaker, outcome: Outcome, nowMs: number): Breaker {
   if (outcome === 'abandoned') return breaker.kind === 'halfOpen' ? { ...breaker, probing: false } : breaker;
   switch (breaker.kind) {
@@ -106,7 +106,7 @@ function failed(breaker: Closed, outcome: 'unanswered' | 'broke', nowMs: number)
   return next.inRow >= IN_ROW_MAX || often ? becomeOpen(0, nowMs) : next;
 }
 
-/** `times`: how often it has been open before without an answer since. */
+/** `times`: how often the breaker has opened since the last answer. */
 function becomeOpen(times: number, nowMs: number): Breaker {
   return { kind: 'open', untilMs: nowMs + Math.min(OPEN_MS_MAX, OPEN_MS * 2 ** times), times: times + 1 };
 }

@@ -27,7 +27,7 @@ export const MESSAGE_COST_BYTES = 128;
 export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
 /** 4 MiB are enough for 1 Gbit/s with a round trip of 32 ms, and for 10 Gbit/s within a building. */
 export const WINDOW_BYTES_MAX = 4 * 1024 * 1024;
-/** Window while the account is full: streams continue slowly. */
+/** Window size while the budget for unread bytes is exhausted: streams continue slowly. */
 export const WINDOW_BYTES_SHRUNK = 64 * 1024;
 /** A peer that grants more than this is faulty or malicious, because it would make us queue everything in memory. */
 export const CREDIT_BYTES_MAX = 64 * 1024 * 1024;
@@ -36,7 +36,7 @@ export function costOf(bodyBytes: number, attachmentBytes: number): number {
   return MESSAGE_COST_BYTES + bodyBytes + attachmentBytes;
 }
 
-/** The writer's side. */
+/** The writer's side of flow control: how many bytes it may still send. */
 export class SendCredit {
   #grantedBytes: number;
   #sentBytes = 0;
@@ -63,14 +63,14 @@ export class SendCredit {
   }
 }
 
-/** The unread messages of all streams of one server or client. */
+/** Shared budget for the unread messages of all streams of one server or client. */
 export interface Unread {
   bytes: number;
   /** Above this, windows do not grow; at twice this size, streams are ended. */
   readonly bytesMax: number;
 }
 
-/** The reader's side. */
+/** The reader's side of flow control: sizes the window and decides when to grant credit. */
 export class ReadWindow {
   readonly #unread: Unread;
   #windowBytes = WINDOW_BYTES;
@@ -116,7 +116,7 @@ export class ReadWindow {
     return (this.#grantedBytes = total);
   }
 
-  /** Nobody will read any more. */
+  /** Releases the unread bytes from the shared budget, because the reader has stopped. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
