@@ -8,7 +8,7 @@ import type { OdpsServices } from './services.ts';
 const PLAN_MS_MAX = 600_000;
 
 /**
- * Cuts a query that a Temporal client has started into stages. It reads whatever it names, as jobs do in clusters that don't require signatures.
+ * Plans the stages of a query that a Temporal client started. No permissions are checked, as for jobs in clusters that don't require signatures.
  * Failures: SubmitterUnknown, and the codes of SqlError.
  */
 export function createPlanQuery({ odps, submitters }: OdpsServices) {

@@ -4,7 +4,7 @@ import { matcherOf } from '../../pangu/client.ts';
 import { objectPath, parseObjectPath } from '../core/object-path.ts';
 
 const WILD = /[*?[{\\]/;
-/** Tools make empty objects that stand for directories: `logs/` or, those of Hadoop, `logs_$folder$`. */
+/** Matches the empty objects that tools create as directory markers: `logs/`, or Hadoop's `logs_$folder$`. */
 const DIRECTORY = /(?:\/|_\$folder\$)$/;
 
 export interface FoundObject {
@@ -13,12 +13,13 @@ export interface FoundObject {
   version: string;
 }
 
-/** It also stands for no directory, as in patterns of files. */
+/** A `**` segment also matches zero directories, as in file globs. */
 const ANY_DIRECTORIES = /(?<=^|\/)\*\*\//g;
 
 /**
- * Finds the objects for an input pattern: the one with exactly this key, or else all below it. Keys are not paths, so `*` also matches slashes. Errors:
- * NoSuchBucket, EINVAL (the pattern). @param onPage called now and then
+ * Finds the objects for an input pattern: the object with exactly this key, or else all objects below it. Keys are not paths, so `*` also matches
+ * slashes. Errors: NoSuchBucket, EINVAL (bad pattern).
+ * @param onPage called after each page of the listing
  */
 export async function findObjects(
   files: Pick<ServiceClient<typeof ossFilesService>, 'list'>,

@@ -1,17 +1,19 @@
 /**
- * Hidden files are no input, as in Hadoop and Spark. These and other tools put files beside the data that are not data: `_SUCCESS`, checksums such as
- * `.part-00000.crc`, `._x` and `.DS_Store` of macOS, or `_temporary/…` of a job that has not ended.
+ * Hidden files are excluded from input, as in Hadoop and Spark. These and other tools write non-data files next to the data: `_SUCCESS`, checksums
+ * such as `.part-00000.crc`, macOS's `._x` and `.DS_Store`, or `_temporary/…` of an unfinished job.
  */
 import { matcherOf } from '../../pangu/client.ts';
 
-/** A name such as `_year=2024` is that of a partition. With `._COPYING_` at its end, a file is still being copied by Hadoop. */
+/** A name such as `_year=2024` is a partition, and not hidden. Hadoop appends `._COPYING_` to a file that it is still copying. */
 const isHiddenName = (name: string): boolean =>
   name.startsWith('.') || (name.startsWith('_') && !name.includes('=')) || name.endsWith('._COPYING_');
 
-/** A part of a pattern that begins like a hidden name, also within braces. */
+/** Matches a pattern segment that starts like a hidden name, also inside braces. */
 const NAMES_HIDDEN = /(?:^|[{,])\\?[._]|\._COPYING_$/;
 
-/** @returns whether a file that the pattern matches is hidden, or lies in a hidden directory. What the pattern names is not hidden. */
+/**
+ * @returns a predicate that tells whether a matched file is hidden or in a hidden directory. Names that the pattern spells out don't count as hidden.
+ */
 export function hiddenFor(pattern: string): (path: string) => boolean {
   const named = pattern
     .split('/')
@@ -20,7 +22,7 @@ export function hiddenFor(pattern: string): (path: string) => boolean {
   return (path) => path.split('/').some((name) => isHiddenName(name) && !named.some((isNamed) => isNamed(name)));
 }
 
-/** A path is also taken as it is, so it need not be a correct pattern. */
+/** The segment is also compared literally, so it need not be a valid glob. */
 function matcherOfName(part: string): (name: string) => boolean {
   let matches = (_: string): boolean => false;
   try {

@@ -7,7 +7,7 @@ import { FuxiError } from '../contract.ts';
 import { parseObjectPath } from '../core/object-path.ts';
 
 export interface ObjectFile {
-  /** Up to `length` bytes; fewer only at the end. */
+  /** Reads up to `length` bytes; fewer only at the end of the object. */
   read(position: number, length: number): Promise<Buffer>;
   close(): Promise<void>;
 }
@@ -15,7 +15,7 @@ export interface ObjectFile {
 export const connectObjects = (kuafu: KuafuClient, cluster: string): ObjectFiles =>
   new ObjectFiles(kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`));
 
-/** Objects in the versions that a job has found. */
+/** Reads OSS objects at the versions that the job was planned with. */
 export class ObjectFiles {
   readonly #files: ServiceClient<typeof ossFilesService>;
 

@@ -5,7 +5,7 @@ import { FuxiError } from '../contract.ts';
 import { allocate } from '../core/memory.ts';
 import { type FoundFile, versionOf } from '../files-contract.ts';
 
-/** A file that is read in the version that the job has planned with. */
+/** An open file in a shared directory. Each read checks that the file still has the version that the job was planned with. */
 export class SharedFile {
   readonly #path: string;
   readonly #handle: FileHandle;
@@ -34,7 +34,7 @@ export class SharedFile {
     return block.subarray(0, done);
   }
 
-  /** Errors: InputCorrupt, if the file is not the one of the plan any more. */
+  /** Errors: InputCorrupt if the file has changed since planning. */
   async check(): Promise<void> {
     const found = await this.#handle.stat();
     if (found.isFile() && versionOf(foundFile(this.#path, found)) === this.#version) return;
@@ -49,13 +49,13 @@ export class SharedFile {
   }
 }
 
-/** The time is rounded, because one that was set can be read as a fraction less. */
+/** The mtime is rounded, because one that was set explicitly can read back slightly lower. */
 export function foundFile(path: string, found: Stats): FoundFile {
   const type = found.isFile() ? 'file' : 'directory';
   return { path, type, size: found.size, modifiedAtMs: Math.round(found.mtimeMs), changedAtMs: found.ctimeMs };
 }
 
-/** Gives errors of the system the codes that Pangu has for them. */
+/** Translates file system errors into Pangu's error codes. */
 export function explained(error: unknown, path: string): unknown {
   const { code, message } = error as NodeJS.ErrnoException;
   if (error instanceof PanguError || error instanceof FuxiError) return error;

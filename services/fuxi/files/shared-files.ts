@@ -1,8 +1,8 @@
 /**
- * Files in directories that all nodes see, such as a network mount. Jobs may use only the directories that the operator allows, and no symbolic link may lead
- * out of them. Paths are those of job documents, `file:///data/a.txt`.
+ * Files in directories that all nodes see, such as a network mount. Jobs may use only the directories that the operator allows, and no symbolic link
+ * may lead out of them. Paths have the form used in job documents, `file:///data/a.txt`.
  *
- * Other programs can change these files at any time. So a plan holds the version of each file, and a reader that finds another one fails.
+ * Other programs can change these files at any time. So a plan records each file's version, and a reader fails if the version differs.
  */
 import { constants, type Dirent } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, realpath, rm, rmdir, stat } from 'node:fs/promises';
@@ -19,11 +19,11 @@ import { explained, foundFile, SharedFile } from './shared-file.ts';
 
 const STATS_AT_ONCE = 32;
 const STREAM_BYTES = 1 << 20;
-/** Below the destination of a copy: a directory for each job, with files that are not complete. It is hidden from other jobs. */
+/** Staging directory below the destination of a copy, with a subdirectory of incomplete files for each job. It is hidden from other jobs. */
 const PARTS = '.feitian-copy';
-/** What a terminated job has left there is removed after this time. */
+/** Staging files left by a terminated job are removed after this time. */
 const PARTS_KEPT_MS = 7 * 86_400_000;
-/** A pipe would hold up its reader, and a link may have taken the place of the file. */
+/** O_NONBLOCK because opening a FIFO would block; O_NOFOLLOW because a symlink may have replaced the file. */
 const READ = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
 
 export class SharedFiles implements SharedStore {
@@ -67,7 +67,7 @@ export class SharedFiles implements SharedStore {
     return found.filter((file) => file !== undefined);
   }
 
-  /** @param version that of the plan */
+  /** @param version the version recorded in the plan */
   async open(path: string, version: string): Promise<SharedFile> {
     let handle: FileHandle | undefined;
     try {
@@ -99,7 +99,7 @@ export class SharedFiles implements SharedStore {
     return Readable.from(blocks.call(this), { objectMode: false });
   }
 
-  /** The path on this node, without links. */
+  /** The path on this node, with symlinks resolved. */
   async realPath(path: string): Promise<Buffer> {
     try {
       return await this.#realPath(pathOnNode(path));
@@ -108,7 +108,7 @@ export class SharedFiles implements SharedStore {
     }
   }
 
-  /** Makes a directory, and those above it. @returns its path without links */
+  /** Creates a directory and its parents. @returns its path with symlinks resolved */
   async makeDirectory(path: string): Promise<Buffer> {
     try {
       await this.#makeDirectory(pathOnNode(path));
@@ -118,7 +118,7 @@ export class SharedFiles implements SharedStore {
     return this.realPath(path);
   }
 
-  /** One after the other, because each may be a link. */
+  /** Creates one level at a time, because each level may be a symlink. */
   async #makeDirectory(path: string): Promise<void> {
     try {
       await this.#realPath(path);
@@ -159,14 +159,14 @@ export class SharedFiles implements SharedStore {
       if (entry.isFile()) yield { path: below, type: 'file' };
       if (entry.isDirectory()) yield { path: below, type: 'directory' };
       if (!entry.isSymbolicLink()) continue;
-      // A link that leads nowhere is no file.
+      // Dangling symlinks are skipped.
       const target = await stat(bytesOf(below)).catch(() => undefined);
       if (target?.isFile()) yield { path: below, type: 'file' };
       if (target?.isDirectory()) yield { path: below, type: 'link' };
     }
   }
 
-  /** The path without links. Errors: EINVAL, if it is outside the allowed directories. */
+  /** Resolves symlinks. Errors: EINVAL if the path is outside the allowed directories. */
   async #realPath(path: string): Promise<Buffer> {
     if (!this.#allowed.some((directory) => isWithin(path, directory))) {
       const allowed =
@@ -182,7 +182,7 @@ export class SharedFiles implements SharedStore {
   }
 }
 
-/** The private directory of a job's copies. */
+/** The job's private staging directory. */
 export const partsOf = (directory: string, runId: string): string => `${directory}/${PARTS}/${runId}`;
 
 const bytesOf = (path: string): Buffer => Buffer.from(bytesOfName(path));

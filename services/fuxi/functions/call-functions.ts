@@ -1,4 +1,4 @@
-/** Answers DuckDB's calls of functions with their programs. */
+/** Serves DuckDB's calls of user-defined functions (UDFs) by running each function's program as a subprocess. */
 import type { DuckDBConnection, DuckDBDataChunk, DuckDBType, DuckDBValue, DuckDBVector } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
 import type { SqlFunction } from '../query-contract.ts';
@@ -10,13 +10,13 @@ import { startProgram } from './start-program.ts';
 import { type ValueForm, valueForms } from './value-forms.ts';
 
 export interface CalledFunctions {
-  /** Throws what a function threw, if DuckDB failed because of that, and otherwise the same error. */
+  /** Throws the function's own error if that made DuckDB fail. Otherwise rethrows `error`. */
   explain(this: void, error: unknown): Promise<never>;
-  /** Ends their programs. */
+  /** Stops the subprocesses. */
   close(): Promise<void>;
 }
 
-/** @param directory for the pipes of the programs. Each starts with the first call */
+/** Each function's subprocess starts on its first call. @param directory where the FIFOs are created */
 export async function callFunctions(
   connection: DuckDBConnection,
   functions: readonly SqlFunction[],

@@ -1,34 +1,34 @@
 /**
- * Lets all connections of a DuckDB call functions of users. DuckDB can't forget a function, or give it other types. So a database with functions is closed after the
- * query for which it was opened.
+ * Registers user-defined functions for all connections of a DuckDB instance. DuckDB can't unregister a function or change its types, so an instance
+ * with functions is closed after the query for which it was opened.
  */
 import type { DuckDBConnection, DuckDBDataChunk, DuckDBType, DuckDBVector } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
 import type { SqlFunction } from '../query-contract.ts';
 
-/** Answers for some rows at once. What it throws is the message of DuckDB's error. */
+/** Evaluates a function for a batch of rows. An error that it throws becomes the message of DuckDB's error. */
 export type AnswerRows = (called: SqlFunction, rows: DuckDBDataChunk, results: DuckDBVector) => void;
 
-/** DuckDB tries to answer calls with constants while it plans, and leaves them to the query if that fails. */
+/** DuckDB tries to constant-fold calls during planning, and defers them to execution if that throws. */
 const onlyPlans: AnswerRows = () => {
   throw new Error('functions only run in containers');
 };
 
-/** @param answer @default the functions are only planned with */
+/** @param evaluate @default throws, so the functions can only be used for planning */
 export async function declareFunctions(
   connection: DuckDBConnection,
   functions: readonly SqlFunction[],
   answer: AnswerRows = onlyPlans,
 ): Promise<void> {
   if (functions.length === 0) return;
-  const { DuckDBScalarFunction } = await import('@duckdb/node-api'); // loaded already, where there is a connection
+  const { DuckDBScalarFunction } = await import('@duckdb/node-api'); // already loaded, since there is a connection
   for (const called of functions) {
     const [returnType, ...parameterTypes] = await typesOf(connection, called);
     const declared = DuckDBScalarFunction.create({
       name: called.name,
       returnType: returnType!,
       parameterTypes,
-      // Otherwise it would not be called with null.
+      // Otherwise DuckDB would not call the function for null arguments.
       specialHandling: true,
       mainFunction(info, rows, results) {
         try {

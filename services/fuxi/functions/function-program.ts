@@ -1,6 +1,6 @@
 /**
- * Asks the program of a function, which is a process of its own. DuckDB waits for each answer, so this process does too: it writes arguments to a pipe, and reads the
- * results from another one. Tubo ends both processes if the query is cancelled.
+ * Calls the subprocess that runs a user-defined function. DuckDB's callback is synchronous, so this process blocks: it writes the arguments to one
+ * pipe and reads the results from another. Tubo kills both processes if the query is cancelled.
  */
 import { messageOf } from '../../base/errors.ts';
 import { FuxiError } from '../contract.ts';
@@ -11,19 +11,19 @@ import { withStandardError } from '../runner/failures.ts';
 import { receiveMessage, sendMessage } from './message-pipes.ts';
 import type { StartedProgram } from './start-program.ts';
 
-/** The node has no such interpreter. */
+/** Exit reasons that mean the interpreter is missing on this node. */
 const NOT_FOUND = /ENOENT|EACCES|exit code 12[67]/;
 const NEEDS: Readonly<Record<SqlFunction['language'], string>> = {
-  python: 'functions in Python need python3 on each node, and with a fence all users must be able to run it',
-  typescript: 'functions in TypeScript need a Node.js that all users can run, if there is a fence',
+  python: 'functions in Python need python3 on each node, and with a sandbox all users must be able to run it',
+  typescript: 'functions in TypeScript need a Node.js that all users can run, if there is a sandbox',
 };
 
-/** What a program answers. */
+/** A response from the subprocess. */
 interface Answer {
   values?: unknown[];
-  /** A result of another type. */
+  /** A result that has the wrong type. */
   wrong?: string;
-  /** What it threw. */
+  /** The error that the function threw. */
   error?: string;
   printed: string;
 }
@@ -39,7 +39,7 @@ export class FunctionProgram {
     this.#program = program;
   }
 
-  /** @param columns the arguments, a list for each parameter @returns the results. Errors: InvalidJob. */
+  /** @param columns the arguments, one array per parameter @returns the results. Errors: InvalidJob. */
   call(columns: unknown[][], rows: number): unknown[] {
     if (!this.#isLoaded) this.#load();
     const { values } = this.#ask({ columns, rows });
@@ -47,7 +47,7 @@ export class FunctionProgram {
     return values;
   }
 
-  /** How a program has ended is only known when this process no longer waits for it. */
+  /** Replaces the error with the subprocess's exit status, if it has exited. The status arrives only after this process stops blocking on the pipe. */
   async explain(error: unknown, log: AttemptLog): Promise<unknown> {
     if (!this.#hasEnded) return error;
     const how = await this.#program.exited;
@@ -80,14 +80,14 @@ export class FunctionProgram {
     return answer;
   }
 
-  /** @returns undefined if the program has ended */
+  /** @returns undefined if the subprocess has exited */
   #exchange(message: unknown): Answer | undefined {
     try {
       sendMessage(this.#program.requests, message);
       return receiveMessage(this.#program.answers) as Answer | undefined;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EPIPE') return undefined;
-      // The function can write to the pipe itself.
+      // The user's function may have written garbage to the pipe.
       throw this.#failure(`its program gave no answer: ${messageOf(error)}`);
     }
   }

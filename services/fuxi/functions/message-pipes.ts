@@ -3,16 +3,16 @@ import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 
 const LENGTH_BYTES = 4;
 
-/** Its ends, as file descriptors. */
+/** The two ends of a pipe, as file descriptors. */
 export interface Pipe {
   read: number;
   write: number;
 }
 
-/** Makes a pipe on which reading and writing wait, which they don't on those of `child_process`. */
+/** Creates a pipe with blocking reads and writes. The pipes of `child_process` are non-blocking. */
 export function openPipe(path: string): Pipe {
   execFileSync('mkfifo', ['-m', '600', path]);
-  // To open one end waits for the other one, unless both are open already.
+  // Opening one end of a FIFO blocks until the other end is open, so open it read-write first.
   const both = openSync(path, 'r+');
   const ends = { read: openSync(path, 'r'), write: openSync(path, 'w') };
   closeSync(both);
@@ -20,7 +20,7 @@ export function openPipe(path: string): Pipe {
   return ends;
 }
 
-/** Writes JSON after its length. Errors: EPIPE if nobody can read it any more. */
+/** Writes a length-prefixed JSON message. Errors: EPIPE if the reader has closed its end. */
 export function sendMessage(pipe: number, message: unknown): void {
   const text = Buffer.from(JSON.stringify(message));
   const bytes = Buffer.concat([Buffer.alloc(LENGTH_BYTES), text]);
@@ -28,7 +28,7 @@ export function sendMessage(pipe: number, message: unknown): void {
   for (let at = 0; at < bytes.length; ) at += writeSync(pipe, bytes, at);
 }
 
-/** Waits for a message. @returns undefined if the other side has ended */
+/** Blocks until a message arrives. @returns undefined if the writer has closed its end */
 export function receiveMessage(pipe: number): unknown {
   const length = receiveBytes(pipe, LENGTH_BYTES)?.readUInt32LE();
   const text = length === undefined ? undefined : receiveBytes(pipe, length);

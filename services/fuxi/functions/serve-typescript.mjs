@@ -1,6 +1,6 @@
 /**
- * Runs a function for SQL. It reads messages from file descriptor 3 and answers each on 4: JSON, after its length in four bytes. The first message has the program,
- * without its types, and all others have arguments, a list for each parameter.
+ * Runs a user-defined SQL function. Reads requests from file descriptor 3 and responds on 4, as JSON with a four-byte length prefix. The first
+ * message carries the source, with types stripped. Later messages carry arguments, one array per parameter.
  */
 import { readSync, writeFileSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { inspect } from 'node:util';
 
 const READ = { bigint: BigInt, double: Number };
 
-/** Each gives undefined for what is no such value. */
+/** Encoders by type. Each returns undefined for a value of the wrong type. */
 const WRITE = {
   text: (value) => (typeof value === 'string' ? value : undefined),
   boolean: (value) => (typeof value === 'boolean' ? value : undefined),
@@ -18,7 +18,7 @@ const WRITE = {
   bigint: writeInteger,
   double(value) {
     if (typeof value !== 'number') return undefined;
-    // JSON has no word for these.
+    // JSON can't represent NaN, infinities or -0.
     return Number.isFinite(value) && !Object.is(value, -0) ? value : Object.is(value, -0) ? '-0' : String(value);
   },
   decimal: (value) => (['string', 'number', 'bigint'].includes(typeof value) ? String(value) : undefined),
@@ -77,14 +77,15 @@ function call(apply, { parameters, returns, isStrict }, { columns, rows }) {
   return { values };
 }
 
-/** The message, and the last line of the program that was reached. */
+/** The error's message, with the line of the user's source that threw it. */
 function explain(error, { name }) {
   if (!(error instanceof Error)) return inspect(error).slice(0, 200);
   const line = error.stack?.split(`${name}.ts:`)[1]?.match(/^\d+/);
   return `${error.name}: ${error.message}${line ? ` (line ${line})` : ''}`;
 }
 
-// What the function prints belongs to the log. It is sent with the answers, because nobody reads a pipe while a query waits for the function.
+// The function's stdout and stderr belong in the log. They are sent with the responses, because the parent drains no other pipe while it waits for
+// the function.
 let printed = '';
 const print = (bytes) => {
   printed += typeof bytes === 'string' ? bytes : Buffer.from(bytes).toString();

@@ -9,7 +9,7 @@ import { fenced } from '../runner/fence.ts';
 import type { RunnerServices } from '../runner/parts.ts';
 import { openPipe } from './message-pipes.ts';
 
-/** Users inside a fence may not be able to read the directory of Feitian, so they get the text of the program. */
+/** The sandbox user may be unable to read Feitian's directory, so the script is passed as text. */
 const textOf = (file: string): string => readFileSync(new URL(file, import.meta.url), 'utf8');
 const COMMANDS: Readonly<Record<SqlFunction['language'], () => readonly string[]>> = {
   python: () => ['python3', '-c', textOf('./serve-python.py')],
@@ -20,12 +20,12 @@ export interface StartedProgram {
   /** File descriptors. */
   requests: number;
   answers: number;
-  /** How it has ended, such as `exit code 1`. */
+  /** The exit status, such as `exit code 1`. */
   exited: Promise<string>;
   close(): Promise<void>;
 }
 
-/** Starts the program of a function inside the container's fence. @param directory for its pipes */
+/** Starts a function's subprocess in the container's sandbox. @param directory where its FIFOs are created */
 export function startProgram(
   { name, language }: SqlFunction,
   { fence, tmpDirectory, workDirectory }: Pick<RunnerServices, 'fence' | 'tmpDirectory' | 'workDirectory'>,
@@ -35,7 +35,7 @@ export function startProgram(
   const requests = openPipe(join(directory, `${name}.requests`));
   const answers = openPipe(join(directory, `${name}.answers`));
   const command = COMMANDS[language]();
-  // All that it needs are its arguments, so it gets no network.
+  // A function needs only its arguments, so it gets no network.
   const start = fence ? fenced(command, fence, { workDirectory, tmpDirectory, network: false }) : { command, options: {}, env: {} };
   const child = spawn(start.command[0]!, start.command.slice(1), {
     ...start.options,
@@ -47,7 +47,7 @@ export function startProgram(
     child.once('error', (error) => resolve(messageOf(error)));
     child.once('exit', (exitCode, signal) => resolve(signal ? `killed by ${signal}` : `exit code ${exitCode}`));
   });
-  // Only the program has these ends now, so its end is seen.
+  // Close the child's ends here, so that its exit shows as EOF or EPIPE.
   for (const end of [requests.read, answers.write]) closeSync(end);
   return {
     requests: requests.write,

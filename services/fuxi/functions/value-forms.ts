@@ -11,10 +11,10 @@ import {
   writeDouble,
 } from '../core/function-values.ts';
 
-/** How values of a type are exchanged with programs, as JSON. Null needs no form. */
+/** Converts values of one SQL type to and from the JSON exchanged with a function's subprocess. Callers handle null. */
 export interface ValueForm {
   write(value: DuckDBValue): unknown;
-  /** @returns undefined if it is no value of the type */
+  /** @returns undefined if the value is not valid for the type */
   read(answer: unknown): DuckDBValue | undefined;
 }
 
@@ -24,7 +24,7 @@ const defined = <From, To>(value: From | undefined, change: (value: From) => To)
   value === undefined ? undefined : change(value);
 const same = (value: DuckDBValue): unknown => value;
 
-/** Loads DuckDB's values. */
+/** Returns the codec lookup. Async because it loads DuckDB's value classes. */
 export async function valueForms(): Promise<FormOf> {
   const { DuckDBDateValue, DuckDBDecimalValue, DuckDBTimestampValue } = await import('@duckdb/node-api');
   const forms: Readonly<Record<ValueKind, FormOf>> = {
@@ -42,7 +42,7 @@ export async function valueForms(): Promise<FormOf> {
     },
     date: () => ({ write: String, read: (answer) => defined(readDate(answer), (days) => new DuckDBDateValue(days)) }),
     timestamp: () => ({
-      // Old versions of Python want all six digits.
+      // Old Python versions require all six fractional digits.
       write: (value) => String(value).replace(/\.\d+$/, (fraction) => fraction.padEnd(7, '0')),
       read: (answer) => defined(readTimestamp(answer), (micros) => new DuckDBTimestampValue(micros)),
     }),

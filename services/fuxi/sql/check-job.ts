@@ -5,9 +5,7 @@ import type { Job, OneDestination, Task } from '../core/document.ts';
 import { queryProblem, syntaxProblem } from './check-query.ts';
 import { type Database, openDatabase } from './database.ts';
 
-/**
- * Finds mistakes in the SQL of a job before it is sent. Where a machine has no DuckDB, nothing is found, and the first attempt will tell.
- */
+/** Validates the SQL of a job before submission. On a host without DuckDB it finds nothing, and the first attempt reports the errors. */
 export async function sqlProblems(job: Job): Promise<Problem[]> {
   const tasks = Object.values(job.tasks).filter(({ program }) => 'sql' in program);
   if (tasks.length === 0) return [];
@@ -42,6 +40,6 @@ async function problemOf({ program, input, sideInputs, output }: Task, { connect
     sql,
     outputsOf<OneDestination>(output).some(({ kind }) => kind === 'shuffle'),
   );
-  // Files beside the document can't be read here.
+  // Files next to the job document can't be read here.
   return found && /^(IO|Permission) Error/.test(found) ? undefined : found;
 }

@@ -1,21 +1,21 @@
-/** Finds mistakes in a query before it runs. */
+/** Validates a query before it runs. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
 import { quantity } from '../../base/units.ts';
 import { duckDbMessage, quoted } from './database.ts';
 
-/** What DuckDB tells about the syntax of a text, as JSON. */
+/** The result of DuckDB's `json_serialize_sql`. */
 interface Parsed {
   error: boolean;
   error_type?: string;
   error_message?: string;
-  /** Bytes before the mistake. */
+  /** Byte offset of the error. */
   position?: string;
   statements?: unknown[];
 }
 
-/** Needs no table. @returns undefined if the text is one query. */
+/** Checks only the syntax, so no table must exist. @returns undefined if the text is exactly one query */
 export async function syntaxProblem(connection: DuckDBConnection, sql: string): Promise<string | undefined> {
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
   const parsed = JSON.parse(String(answer.getRows()[0]![0])) as Parsed;
@@ -23,7 +23,7 @@ export async function syntaxProblem(connection: DuckDBConnection, sql: string): 
     const before = Buffer.from(sql).subarray(0, Number(parsed.position ?? 0));
     return `${parsed.error_message} in line ${String(before).split('\n').length}`;
   }
-  // DuckDB describes no pivot whose columns depend on the rows, but it runs one.
+  // DuckDB can run a pivot with data-dependent columns, but can't serialise it.
   const isOne = parsed.error ? await isQuery(connection, sql) : parsed.statements?.length === 1;
   return isOne ? undefined : 'it must be one query, such as "select … from input"';
 }

@@ -1,5 +1,5 @@
 /**
- * Opens DuckDB in memory, for one attempt or for a service that answers queries. It is loaded only where there is SQL, because that takes 60 ms and much memory.
+ * Opens an in-memory DuckDB, for one attempt or for the query service. The module is imported lazily, because loading it takes 60 ms and much memory.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
@@ -11,11 +11,11 @@ export const MEMORY_SHARE = 0.5;
 export interface DatabaseOptions {
   threads: number;
   memoryMiB: number;
-  /** What the query may read: its own input, and the files of the task. */
+  /** Directories that the query may read: its own input, and the files of the task. */
   directories: string[];
-  /** The directory for what does not fit in memory. */
+  /** Where DuckDB spills data that does not fit in memory. */
   spillDirectory: string;
-  /** The most that is stored there. @default nearly all of the free disk space */
+  /** Size limit of the spill directory. @default nearly all of the free disk space */
   spillMiB?: number;
   /** More settings, by DuckDB's own names. */
   settings?: Readonly<Record<string, string>>;
@@ -23,7 +23,7 @@ export interface DatabaseOptions {
 
 export interface Database {
   connection: DuckDBConnection;
-  /** Another connection. Each has temporary tables of its own. */
+  /** Opens another connection. Each has its own temporary tables. */
   connect(): Promise<DuckDBConnection>;
   close(): void;
 }
@@ -44,7 +44,7 @@ export async function openDatabase({
     ...(spillMiB === undefined ? {} : { max_temp_directory_size: `${spillMiB}MiB` }),
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
-    // Local files of which only a part was fetched get more parts later. DuckDB would go on with what it has read before.
+    // Sparse local files get more ranges filled in later, and DuckDB would serve stale bytes from its cache.
     enable_external_file_cache: 'false',
     ...settings,
   });
@@ -78,7 +78,7 @@ async function loadDuckDb(): Promise<typeof import('@duckdb/node-api')> {
   }
 }
 
-/** A text in SQL. */
+/** Quotes a SQL string literal. */
 export const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
 export const quotedName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
@@ -90,8 +90,8 @@ export function duckDbMessage(error: unknown): string {
     .trim();
 }
 
-/** DuckDB lists every overload of a function, which are over 40 for an operator. */
+/** Truncates DuckDB's list of candidate overloads, which has over 40 entries for an operator. */
 export const withFewCandidates = (message: string): string => message.replace(/(Candidate functions:(?:\n\t.*){3})(?:\n\t.*)+/, '$1\n\t…');
 
-/** Leaves out the line of SQL at the end of DuckDB's message, for statements that are not the user's. */
+/** Strips the SQL excerpt from the end of DuckDB's message. Used for generated statements, which the user didn't write. */
 export const withoutSql = (message: string): string => message.replace(/\n\nLINE \d+:.*/s, '').trimEnd();

@@ -12,7 +12,7 @@ import { exactRows } from './exact-parquet.ts';
 import { outOfMemory } from './stored-files.ts';
 
 const LINES = "format csv, header false, delimiter '\t'";
-/** DuckDB's options for lines as other programs write them: a value is never in quotes. */
+/** COPY options for plain tab-separated lines, without quoting. */
 const PLAIN_LINES = `${LINES}, quote '', escape ''`;
 const FORMATS = { csv: 'format csv', json: 'format json', parquet: 'format parquet' };
 const BLOCK_BYTES = 1 << 20;
@@ -21,7 +21,7 @@ const HAS_NEWLINE = 'a value in the result has a newline, which a file of lines 
 const OTHER_FORMAT = 'add "format": "csv" or "json" to the destination';
 const RESULT = 'result_of_the_query';
 
-/** Runs the query, and gives its result to the output of the attempt. `outputs`: where each part of it goes. */
+/** Runs the query and writes its result to the attempt's output. `outputs` describes the destination of each part of `output`. */
 export async function deliverResult(
   connection: DuckDBConnection,
   sql: string,
@@ -32,7 +32,7 @@ export async function deliverResult(
   let result = `query(${quoted(sql)})`;
   const isPivot = (await connection.extractStatements(sql)).count > 1;
   if (outputs.length > 1 || isPivot) {
-    // Once for all, as a query can give another result each time. A pivot can't stand in `query`.
+    // Materialise the result once for all outputs, since a query can be non-deterministic. Also, `query()` does not accept a pivot.
     await runQuery(connection, `create temp table ${RESULT} as ${isPivot ? sql : `from ${result}`}`);
     result = RESULT;
   }
@@ -71,7 +71,7 @@ function queryFailure(message: string, cause: unknown): FuxiError {
   return new FuxiError('InvalidJob', `the SQL does not fit the input: ${message}`, { cause });
 }
 
-/** @param columns of a result that is written as lines, with tabs between its values */
+/** @param columns the column count if the result is written as tab-separated lines, to detect tabs and newlines in values */
 async function deliverBytes(path: string, rows: number, output: FilesOutput, columns: number | undefined): Promise<void> {
   const file = await open(path);
   let [lines, tabs] = [0, 0];
@@ -100,7 +100,7 @@ function countTabs(bytes: Uint8Array, end: number): number {
   return tabs;
 }
 
-/** `areLines`: the pairs become lines of files. `keepsTab`: an empty value is still a column of its line, so the key gets the tab. */
+/** `areLines`: the pairs become lines of files. `keepsTab`: an empty value still counts as a column, so the tab is appended to the key. */
 async function deliverPairs(
   path: string,
   output: AttemptOutput,
@@ -110,7 +110,7 @@ async function deliverPairs(
   try {
     let rest: Uint8Array = allocate(0);
     for (;;) {
-      // Twice the size where a record didn't fit.
+      // Double the buffer if a record didn't fit.
       const block = allocate(Math.max(BLOCK_BYTES, 2 * rest.length));
       block.set(rest);
       const { bytesRead } = await file.read(block, rest.length);

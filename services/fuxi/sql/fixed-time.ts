@@ -1,10 +1,10 @@
 /**
- * A query is planned before it runs, and its plan has the time as a constant. If the run had another one, then it could look for rows that were not fetched, such as
- * those of the next day. So both get functions that give the same time.
+ * Pins `now()` and similar functions to one timestamp for both planning and execution. The plan has the time folded into a constant. With a different
+ * time, execution could need rows that were not fetched, such as the next day's.
  */
 import { quoted } from './database.ts';
 
-/** All functions of DuckDB whose result is the time of the query, by the type of the result. */
+/** All DuckDB functions that return the query's current time, by return type. */
 const FUNCTIONS = {
   'timestamp with time zone': ['now', 'current_timestamp', 'get_current_timestamp', 'transaction_timestamp'],
   'time with time zone': ['current_time', 'get_current_time'],
@@ -14,7 +14,7 @@ const FUNCTIONS = {
 };
 const NAMES = new RegExp(`\\b(${Object.values(FUNCTIONS).flat().join('|')})\\b`, 'i');
 
-/** @returns statements that fix the time for a connection; empty if the query does not ask for it */
+/** @returns statements that pin the time for a connection; empty if the query does not use the current time */
 export function fixedTime(sql: string, now: Date): string {
   if (!NAMES.test(sql)) return '';
   const time = `cast(${quoted(now.toISOString())} as timestamp with time zone)`;

@@ -8,14 +8,14 @@ import { emptyColumn, inOneSpelling, listOf, ofPath, refuseFiles } from './store
 
 const CHECKED = /^(BIGINT|DOUBLE|BOOLEAN|DATE|TIME|TIMESTAMP)$/;
 
-/** A value that the samples of the plan didn't show may be anything. DuckDB would round 1.5 to a whole number without a word. */
+/** Builds a strict cast. Types were inferred from samples, so other values may not fit, and DuckDB would silently round 1.5 to an integer. */
 function checked(text: string, { name, type }: TableColumn, input: string): string {
   const failure = (wanted: string): string => {
     const [before, after] = unlikeSamples(`column ${name}: \0 is no ${type}`, { [name]: wanted }, input).split('\0') as [string, string];
     return `error(${quoted(before)} || ${text} || ${quoted(after)})`;
   };
   const fits = type === 'BIGINT' ? ` and regexp_full_match(${text}, '-?[0-9]+')` : '';
-  // Another number still leaves a column of numbers.
+  // If the value is a non-integer number, suggest a numeric type.
   const unlike =
     type === 'BIGINT'
       ? `case when try_cast(${text} as DOUBLE) is not null then ${failure('double')} else ${failure('mixed')} end`
@@ -23,7 +23,7 @@ function checked(text: string, { name, type }: TableColumn, input: string): stri
   return `case when ${text} is null or (try_cast(${text} as ${type}) is not null${fits}) then cast(${text} as ${type}) else cast(${unlike} as ${type}) end`;
 }
 
-/** Makes the table from files with objects. It is a copy, so that a query which reads it twice parses it once. */
+/** Creates the table from files of JSON objects. It is materialised, so a query that scans it twice parses the files once. */
 export async function fillFromJson(
   connection: DuckDBConnection,
   name: string,
@@ -55,7 +55,7 @@ export async function fillFromJson(
     await refuseOtherKeys(connection, name, stored, `read_json_objects(${listOf(files)}, ${options})`);
 }
 
-/** `select *` would leave out a key that the samples of the plan lacked. */
+/** Fails on a key that the samples lacked, because `select *` would silently omit it. */
 async function refuseOtherKeys(
   connection: DuckDBConnection,
   input: string,
@@ -72,5 +72,5 @@ async function refuseOtherKeys(
   throw new FuxiError('InputCorrupt', unlikeSamples(`there is a key ${JSON.stringify(keys[0])}`, types, input));
 }
 
-/** DuckDB's own limit. More needs more memory. */
+/** DuckDB's default limit. A higher one needs more memory. */
 const OBJECT_BYTES_DEFAULT = 16 << 20;

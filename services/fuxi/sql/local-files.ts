@@ -1,6 +1,6 @@
 /**
- * Parts of files from elsewhere, kept on the local disk for as many queries as need them. A part is fetched once, also if several queries want it at the same time.
- * When there is too much, the files go first that were not used for the longest time, but none that a query is using.
+ * An LRU cache of parts of remote files on the local disk, shared by queries. Each part is fetched once, even if several queries request it
+ * concurrently. Files that a query is using are never evicted.
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,15 +11,15 @@ type Part = string | number;
 export interface LocalFile {
   readonly path: string;
   /**
-   * Waits until all of these parts are there.
-   * @param fetch gets those that are missing, and tells how many bytes they have. It makes the file for the first of them
+   * Waits until all these parts are on disk.
+   * @param fetch downloads the missing parts and returns their size in bytes. The first call creates the file
    */
   complete(parts: readonly Part[], fetch: (missing: Part[]) => Promise<number>): Promise<void>;
 }
 
 /** The files that one query uses. */
 export interface UsedFiles {
-  /** @param key of the content. @param isShared under this key, the content is the same for all queries */
+  /** @param key identifies the content. @param isShared whether the key means the same content for all queries */
   use(key: string, isShared: boolean): LocalFile;
   end(): Promise<void>;
 }
@@ -36,7 +36,7 @@ interface Kept {
 export class LocalFiles {
   readonly #directory: string;
   readonly #bytesMax: number;
-  /** The least recently used is the first. */
+  /** In LRU order, oldest first. */
   readonly #files = new Map<string, Kept>();
   #bytes = 0;
 
@@ -84,7 +84,7 @@ export class LocalFiles {
           throw error;
         });
       }
-      // Another query may have been cancelled while it was fetching for this one too. Then its parts are missing again.
+      // Another query that was fetching some of these parts may have been cancelled. Then they are missing again.
       const fetches = parts.map((part) => file.parts.get(part));
       const ends = await Promise.allSettled(fetches);
       if (ends.every(({ status }, i) => fetches[i] !== undefined && status === 'fulfilled')) return;

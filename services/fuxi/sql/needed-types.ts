@@ -1,7 +1,6 @@
 /**
- * Chooses the types of columns for a query. A column whose numbers are written in different ways, such as 1.1 and 1.10, is text, because its values would
- * change otherwise. Where the query calculates with it, it must be a number after all. The choice follows from the query and the plan alone, so all instances
- * choose alike.
+ * Chooses column types for a query. A column whose numbers are formatted inconsistently, such as 1.1 and 1.10, is text, because parsing would change
+ * its values. If the query does arithmetic on it, it becomes numeric. The choice depends only on the query and the plan, so all instances agree.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { textNote } from '../../tables/client.ts';
@@ -14,20 +13,20 @@ import { regionalUses } from './regional-uses.ts';
 export interface TypedTable {
   name: string;
   columns: TableColumn[];
-  /** Of a view over the tables before it. It has no columns of its own. */
+  /** Set for a view over the preceding tables. A view has no `columns`. */
   query?: string;
 }
 
 export interface QueryMisfit {
   /** DuckDB's message. */
   problem: string;
-  /** A column of text that has caused it, and what the query can do. */
+  /** Names the text column that caused the error, and suggests a fix. */
   cause?: string;
-  /** Values of the input that may have caused it, if no single column has. */
+  /** Input values that may have caused the error, if no single column did. */
   reasons: string[];
 }
 
-/** Makes a table with one row for each of `tables`, on which the query is tried. @returns what is wrong with the query */
+/** Chooses the column types by trying the query on a one-row stub of each table. @returns the query's error, if any */
 export async function chooseTypes(
   connection: DuckDBConnection,
   sql: string,
@@ -63,7 +62,10 @@ export async function chooseTypes(
   return { problem, ...(cause ? { cause } : {}), reasons };
 }
 
-/** Gives columns such as `1.234,50` their numbers, unless the query wants their text. @returns one of which it wants both */
+/**
+ * Makes columns of locale-formatted numbers such as `1.234,50` numeric, unless the query uses them as text. @returns a column that the query uses
+ * both ways
+ */
 async function chooseRegional(
   connection: DuckDBConnection,
   texts: readonly string[],
@@ -81,7 +83,7 @@ const usedAsBoth = ({ name, because }: TableColumn): string =>
   `${name} has regional numbers such as ${because}, and the query uses it both as text and as numbers. ` +
   'For its numbers, leave out casts to text, functions of text and comparisons with text; an empty cell is null. For its text, give it the type text';
 
-/** Gives as few columns their other type as the query needs. */
+/** Switches as few columns as possible to their alternative type, such that the query works. */
 async function needTypes(choices: readonly TableColumn[], fits: () => Promise<boolean>): Promise<void> {
   const types = new Map(choices.map((column) => [column, column.type]));
   const need = (column: TableColumn): void => void Object.assign(column, { type: column.also, isNeeded: true });
@@ -97,7 +99,7 @@ async function needTypes(choices: readonly TableColumn[], fits: () => Promise<bo
   }
 }
 
-/** Finds the column of text that the query takes for numbers or dates. */
+/** Finds the text column that the query treats as numbers or dates. */
 async function findCause(suspects: readonly TableColumn[], bind: () => Promise<string | undefined>): Promise<string | undefined> {
   for (const column of suspects)
     for (const wanted of ['DOUBLE', 'TIMESTAMP'] as const) {
@@ -113,7 +115,7 @@ async function findCause(suspects: readonly TableColumn[], bind: () => Promise<s
 const WORDS = /[\p{L}\p{N}_]+/gu;
 const REASONS_MAX = 10;
 
-/** DuckDB compares a column of text with the number 1.1 by making numbers of all its values. Whether it does shows only when the query runs. */
+/** DuckDB compares a text column with the number 1.1 by casting all its values. That cast shows only at run time, so this runs the query. */
 async function converts(connection: DuckDBConnection, sql: string): Promise<boolean> {
   return connection.run(`from query(${quoted(sql)}) limit 1`).then(
     () => true,
@@ -121,7 +123,7 @@ async function converts(connection: DuckDBConnection, sql: string): Promise<bool
   );
 }
 
-/** The columns of a pivot are values, so it is only checked if there are some. */
+/** A sample value for the stub row. A pivot's columns come from values, so checking it needs non-null ones. */
 function someValue(type: string): string {
   if (type === 'VARCHAR') return "'x'";
   return /^(BIGINT|HUGEINT|DOUBLE|DECIMAL)/.test(type) ? `cast(0 as ${type})` : `cast(null as ${type})`;

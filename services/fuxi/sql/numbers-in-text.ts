@@ -1,4 +1,4 @@
-/** Finds the names under which a query sees columns of numbers that are stored as text. It has only the syntax tree, so a name with two meanings is left out. */
+/** Resolves column references in a query to columns of numbers stored as text. Only the syntax tree is available, so ambiguous names are skipped. */
 import type { TableColumn } from '../../tables/contract.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -8,13 +8,13 @@ export interface NamedTable {
   columns: readonly TableColumn[];
 }
 
-/** Regional numbers are left to regional-uses.ts. */
+/** Locale-formatted numbers are handled by regional-uses.ts. */
 export const hasNumbersInText = ({ also, alsoWritten, isNeeded }: TableColumn): boolean => also !== undefined && !alsoWritten && !isNeeded;
 
-/** @returns a function that gives the column behind a reference such as `['a', 'price']`, if it is certain that it has numbers in text */
+/** @returns a function that resolves a reference such as `['a', 'price']` to its column, if that column certainly holds numbers as text */
 export function numbersInText(tree: unknown, tables: readonly NamedTable[]): (reference: readonly string[]) => TableColumn | undefined {
   const nodes = [...nodesOf(tree)];
-  /** Undefined stands for other text. */
+  /** Columns that each name may refer to. Undefined stands for an ordinary text column. */
   const meanings = new Map<string, (TableColumn | undefined)[]>();
   const add = (name: string, column: TableColumn | undefined): void => {
     const key = name.toLowerCase();
@@ -34,14 +34,14 @@ export function numbersInText(tree: unknown, tables: readonly NamedTable[]): (re
 
   const columns = tables.flatMap((table) => table.columns);
   for (const column of columns) if (column.type === 'VARCHAR') add(column.name, hasNumbersInText(column) ? column : undefined);
-  // Inner queries come first, so a name can be handed on.
+  // Subqueries come first, so an alias can propagate to the outer query.
   for (const { class: kind, alias, column_names: names } of nodes)
     if (kind === 'COLUMN_REF' && alias && meanings.has((names as string[]).at(-1)!.toLowerCase()))
       add(String(alias), find(names as string[]));
   return find;
 }
 
-/** The sources of a query come before its other parts. */
+/** Yields the nodes of a syntax tree, with a query's CTEs and `from` clause before its other parts. */
 function* nodesOf(value: unknown): Generator<Fields> {
   if (typeof value !== 'object' || value === null) return;
   const { cte_map, from_table, ...others } = value as Fields;

@@ -8,7 +8,7 @@ import { storeFiles } from './store-input.ts';
 
 const BLOCK_BYTES = 2 << 20;
 
-/** How the files of this instance are read, where the plan doesn't say it: it was made by an older version. */
+/** Infers the schema from this instance's own files. Needed for plans made by an older version, which have no schema. */
 export async function lookAtOwnFiles(
   pieces: AsyncIterable<Piece>,
   format: 'csv' | 'json',

@@ -1,6 +1,7 @@
 /**
- * Cuts Parquet files into *pieces* of a few row groups. Each piece is a Parquet file of its own on the local disk: it names only its row groups, has the length of the
- * whole file, and is empty where nothing was fetched. So a query reads the pieces that it needs, and DuckDB can't take a gap for data.
+ * Splits Parquet files into *pieces* of a few row groups. Each piece is a sparse Parquet file on the local disk: it has the length of the original,
+ * its footer lists only its own row groups, and unfetched ranges are holes. So a query reads only the pieces that it needs, and DuckDB can't mistake
+ * a hole for data.
  */
 import { open, readFile, writeFile } from 'node:fs/promises';
 import { inParallel } from '../../base/in-parallel.ts';
@@ -15,11 +16,11 @@ import { type ParsedFooter, parsedFooter } from './parsed-footers.ts';
 import { readEnd } from './plan-parquet.ts';
 
 export interface ParquetFile extends TableFile {
-  /** Under the same path and version, the content is always the same. Without a version, nothing is kept for other queries. */
+  /** Path and version together identify immutable content. Without a version, nothing is cached for other queries. */
   version?: string | undefined;
-  /** The number of its partition in `PlannedTable.partitions`. */
+  /** Index of the file's partition in `PlannedTable.partitions`. */
   partition?: number;
-  /** Known without looking at the file. */
+  /** Value ranges that are known without reading the file. */
   ranges?: KnownRanges;
 }
 
@@ -28,7 +29,7 @@ export interface ParquetPiece {
   footer: ParquetFooter;
   range: GroupRange;
   groups: RowGroup[];
-  /** Its place among the rows of the file. */
+  /** Row number of the piece's first row in the file. */
   firstRow: number;
 }
 
@@ -36,13 +37,13 @@ export interface ParquetPiece {
 const PIECE_BYTES_MIN = 16 << 20;
 const PIECE_BYTES_MAX = 64 << 20;
 const PIECES = 32;
-/** Requests cost more than so many bytes that nobody needs. */
+/** Ranges with a smaller gap are fetched together, because another request costs more than the unneeded bytes. */
 const GAP_BYTES_MAX = 256 << 10;
 const READS_AT_ONCE = 4;
 
 const keyOf = ({ path, version = '' }: ParquetFile, part: string): string => JSON.stringify([path, version, part]);
 
-/** @returns the path of a local file with the end of this one, where it describes itself */
+/** @returns the path of a local copy of the file's footer */
 async function fetchEnd(used: UsedFiles, file: ParquetFile): Promise<string> {
   const local = used.use(keyOf(file, 'end'), file.version !== undefined);
   await local.complete(['end'], async () => {
@@ -55,13 +56,13 @@ async function fetchEnd(used: UsedFiles, file: ParquetFile): Promise<string> {
 
 export const endOf = async (used: UsedFiles, file: ParquetFile): Promise<Buffer> => readFile(await fetchEnd(used, file));
 
-/** Errors: RangeError, if it can't be read. */
+/** Errors: RangeError if the footer can't be parsed. */
 export async function footerOf(used: UsedFiles, file: ParquetFile): Promise<ParsedFooter> {
   const path = await fetchEnd(used, file);
   return parsedFooter(path, () => readFile(path));
 }
 
-/** @param ranges the row groups that matter. Errors: RangeError, if the file has no such groups. */
+/** @param ranges the row groups to read. Errors: RangeError if the file lacks them. */
 export function cutInPieces(file: ParquetFile, footer: ParsedFooter, ranges: readonly GroupRange[]): ParquetPiece[] {
   const bytesMax = Math.min(PIECE_BYTES_MAX, Math.max(PIECE_BYTES_MIN, file.size / PIECES));
   const groups = footer.rowGroups;
@@ -87,7 +88,7 @@ export function cutInPieces(file: ParquetFile, footer: ParsedFooter, ranges: rea
   });
 }
 
-/** @param columns their places in the file. @returns the path of a local file that has them */
+/** @param columns column indexes in the file. @returns the path of a local file that contains these columns */
 export async function fetchPiece(
   used: UsedFiles,
   { file, footer, range, groups }: ParquetPiece,
@@ -134,7 +135,7 @@ async function write(
   return at - start;
 }
 
-/** Makes one range of those that are near each other. */
+/** Coalesces nearby byte ranges. */
 function joined(ranges: readonly Place[]): Place[] {
   const all: Place[] = [];
   for (const { start, end } of [...ranges].sort((a, b) => a.start - b.start)) {

@@ -6,7 +6,7 @@ import type { SourceTable } from './source-tables.ts';
 import { type StoredFile, storeFiles } from './store-input.ts';
 import { emptyColumn, inGroups, inOneSpelling, listOf, refuseFiles } from './stored-files.ts';
 
-/** @param planned the columns of all files of the input, of which this instance may have only some */
+/** @param planned the columns of all input files; this instance's files may have only some of them */
 export async function openParquet(
   connection: DuckDBConnection,
   name: string,
@@ -30,7 +30,7 @@ export async function openParquet(
   };
 }
 
-/** Groups of files that have the same types in the columns with long ids. */
+/** Groups the files by their types for the `isMixed` columns (64-bit ids whose type differs between files). */
 async function byTypes(connection: DuckDBConnection, files: StoredFile[], planned: readonly TableColumn[]): Promise<StoredFile[][]> {
   const mixed = planned.flatMap(({ name, isMixed }) => (isMixed ? [quoted(name.toLowerCase())] : []));
   if (mixed.length === 0) return [files];
@@ -43,7 +43,10 @@ async function byTypes(connection: DuckDBConnection, files: StoredFile[], planne
   return inGroups(files, ({ path }) => types.get(path) ?? '');
 }
 
-/** Reads files as a table with the planned columns, whichever of them these files have. @param planned if empty, the table has the columns of the files */
+/**
+ * Builds a query that reads the files with the planned columns, null where the files lack one. @param planned if empty, the files' own columns are
+ * used
+ */
 export async function parquetQuery(
   connection: DuckDBConnection,
   files: readonly StoredFile[],

@@ -4,14 +4,14 @@ export interface ParsedFooter extends ParquetFooter {
   rowGroups: RowGroup[];
 }
 
-/** Of descriptions. Parsed, they need about six times as much memory. */
+/** Cache limit, in encoded footer bytes. Parsed footers need about six times as much memory. */
 const BYTES_MAX = 8 << 20;
 
-/** For a large file, it takes longer to parse the description than to answer a small query. So those that were used last are kept. */
+/** LRU cache. Parsing a large file's footer takes longer than answering a small query. */
 const parsed = new Map<string, ParsedFooter>();
 let bytes = 0;
 
-/** @param path of a local file that has the end of a Parquet file, and never changes. Errors: RangeError, if it can't be read. */
+/** @param path an immutable local file with the Parquet footer; the cache key. Errors: RangeError if it can't be parsed. */
 export async function parsedFooter(path: string, read: () => Promise<Buffer>): Promise<ParsedFooter> {
   const known = parsed.get(path);
   if (known) {

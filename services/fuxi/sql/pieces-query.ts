@@ -6,11 +6,14 @@ import type { StoredFile } from './store-input.ts';
 import { byFile, emptyColumn, inGroups, inOneSpelling, listOf, ofPath } from './stored-files.ts';
 
 export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | 'firstRow'> {
-  /** Of its file among those of the table. */
+  /** Index of the piece's file among the table's files. */
   place: number;
 }
 
-/** Columns that were not fetched can't be read, so a query never takes the gaps where they would be for data. @param fetched their names in the files @default all */
+/**
+ * Builds a query over local Parquet pieces. Reading an unfetched column raises an error, so holes are never mistaken for data.
+ * @param fetched column names as in the files @default all
+ */
 export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   if (pieces.length === 0) return `select ${columns.map(emptyColumn).join(', ')} where false`;
   const mixed = new Set(columns.flatMap(({ name, isMixed }) => (isMixed ? [name.toLowerCase()] : [])));
@@ -36,7 +39,7 @@ function queryOfGroup(pieces: readonly StoredPiece[], columns: readonly TableCol
   return `select ${select.join(', ')} from read_parquet(${listOf(pieces)}, union_by_name = true, hive_partitioning = false)`;
 }
 
-/** What DuckDB knows of a row counts pieces, and not files. */
+/** Translates DuckDB's virtual columns (file index, row number), which refer to the pieces, to the original files. */
 function placeOf(column: string, pieces: readonly StoredPiece[]): string {
   if (column === 'file_index') return byFile(pieces.map(({ place }) => place));
   return `${quotedName(column)} + ${byFile(pieces.map(({ firstRow }) => firstRow))}`;

@@ -1,6 +1,6 @@
 /**
- * Finds the columns that Parquet files have together, so that all instances read them with the same types. A file says what it holds at its end. So only that
- * part is fetched, into a file that is otherwise empty.
+ * Computes the merged schema of Parquet files, so that all instances read them with the same types. Only each file's footer is fetched, into an
+ * otherwise empty file.
  */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,10 +14,10 @@ import { duckDbMessage, quoted, withoutSql } from './database.ts';
 
 const END_BYTES = 64 << 10;
 const FILES_AT_ONCE = 16;
-/** Files of one table are much alike. */
+/** More files are only sampled, since the files of one table have similar schemas. */
 const FILES_MAX = 1_000;
 
-/** @param scratch a directory that DuckDB may read. @param endOf gives the part of a file that describes it */
+/** @param scratch a directory that DuckDB may read. @param endOf returns a file's footer */
 export async function planParquet<File extends TableFile>(
   connection: DuckDBConnection,
   files: readonly File[],
@@ -70,13 +70,14 @@ async function namesInFiles(connection: DuckDBConnection, list: string, names: r
 }
 
 /**
- * Where some files have whole numbers and others decimals, a DOUBLE holds both, unless the whole numbers are long ids. pandas writes an empty column as decimals.
+ * Finds exact types for columns that are integers in some files and floats in others. DOUBLE holds both, unless the integers are long ids. pandas
+ * writes an all-null column as floats.
  */
 async function typesOfLongIds(
   connection: DuckDBConnection,
   list: string,
 ): Promise<Map<string, Pick<TableColumn, 'type' | 'also' | 'isMixed'>>> {
-  // It takes long to read all that files say of their values.
+  // Check the schemas first, because reading all statistics is slow.
   const different = `select 1 from parquet_schema(${list}) group by name having count(distinct type) > 1`;
   if ((await connection.runAndReadAll(different)).currentRowCount === 0) return new Map();
   const longest =
@@ -92,7 +93,7 @@ async function typesOfLongIds(
   );
 }
 
-/** @returns from the beginning of the description to the end of the file */
+/** @returns the bytes from the start of the footer to the end of the file */
 export async function readEnd(file: TableFile): Promise<Buffer> {
   const end = await read(file, END_BYTES);
   const described = end.length < TAIL_BYTES ? 0 : end.readUInt32LE(end.length - TAIL_BYTES) + TAIL_BYTES;

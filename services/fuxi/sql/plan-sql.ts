@@ -13,10 +13,10 @@ import { explained } from './own-files.ts';
 import { planParquet } from './plan-parquet.ts';
 import { queryFacts } from './query-facts.ts';
 
-/** It only looks at the text of queries. */
+/** Enough for a DuckDB that only parses queries. */
 const MEMORY_MIB = 64;
 
-/** Connects to nothing and loads no DuckDB before the first job with SQL. */
+/** Creates the planner for SQL tasks. It opens no connection and loads no DuckDB until the first job with SQL. */
 export function createSqlPlanner(storage: Storage, sharedDirectories: readonly string[]): SqlPlanner {
   let opening: Promise<Database> | undefined;
   const scratch = join(tmpdir(), `feitian-plans-${process.pid}`);
@@ -30,7 +30,7 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
       try {
         return await queryFacts((await database()).connection, sql);
       } catch (error) {
-        // This machine has no DuckDB. Those with the containers may have it.
+        // This host has no DuckDB, but the hosts that run the containers may.
         if (hasCode(error, 'ProgramNotFound')) return { columns: new Set(), isRowByRow: false };
         throw error;
       }
@@ -50,7 +50,7 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
         }
         return await planTable(files, format, named, options);
       } catch (error) {
-        // The instances will say it, if they have none either.
+        // The instances will report the error if they lack DuckDB too.
         if (hasCode(error, 'ProgramNotFound')) return { columns: [] };
         return explained(error);
       }
@@ -66,7 +66,7 @@ function isEncoding(name: string): boolean {
   }
 }
 
-/** Files as services/tables looks at them. */
+/** Adapts the input files to the `TableFile` interface used for schema inference. */
 export function filesOf(
   input: FileInput,
   { files, versions, sizes }: Omit<TableInput, 'format'>,

@@ -1,16 +1,16 @@
-/** A DuckDB that only makes plans. */
+/** A DuckDB instance used only for planning. */
 import { type Database, openDatabase } from './database.ts';
 
-/** These make plans that DuckDB can't describe, or that can't be written as SQL. They can only be off for a whole database. */
+/** These optimisers produce plans that DuckDB can't serialise, or that can't be written as SQL. They can only be disabled per database. */
 export const OPTIMIZERS_OFF = 'column_lifetime,compressed_materialization,in_clause,late_materialization,top_n_window_elimination';
 const MEMORY_MIB = 64;
 
 export interface Planner extends Database {
-  /** For empty files in the place of the real ones. */
+  /** Holds the empty stub files that replace the real ones during planning. */
   directory: string;
 }
 
-/** @param more other options than those of a database that only reads `directory` */
+/** @param more overrides of the default options, which only allow reading `directory` */
 export async function openPlanner(directory: string, more: Partial<Parameters<typeof openDatabase>[0]> = {}): Promise<Planner> {
   const database = await openDatabase({
     threads: 1,

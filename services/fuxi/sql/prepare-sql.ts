@@ -34,7 +34,7 @@ export async function prepareSql(sql: string, order: AttemptOrder, services: Run
     planned: TaskInput | undefined,
   ): Promise<SourceTable | undefined> => {
     const plan = await planOf(planned, services);
-    // Where there are more instances than files, some have nothing to answer for.
+    // With more instances than files, some instances have no input.
     if (plan?.table && plan.instances.length > 1 && plan.instances[order.instance]?.length === 0) return undefined;
     const own = join(directory, `table-${name}`);
     await mkdir(own);
@@ -48,7 +48,7 @@ export async function prepareSql(sql: string, order: AttemptOrder, services: Run
         if (table) tables.push(table);
       }
       const main = input.kind === 'none' ? undefined : await open('input', input, order.input);
-      // Without a file, its columns are unknown.
+      // Skip the query if there is no input file, since the columns are then unknown.
       if (main || input.kind === 'none') {
         const all = main ? [...tables, main] : tables;
         const outputs = outputsOf<OneOutput>(order.output);
@@ -65,7 +65,7 @@ export async function prepareSql(sql: string, order: AttemptOrder, services: Run
   };
 }
 
-/** How the files are read, if a plan says it. */
+/** Loads the input's splits, which may include the planned schema. */
 async function planOf(input: TaskInput | undefined, services: RunnerServices): Promise<SplitsFile | undefined> {
   if (input?.kind !== 'files') return undefined;
   return typeof input.splits === 'string' ? readSplits(await services.pangu(), input.splits) : input.splits;
@@ -75,7 +75,7 @@ function refuse(problem: string | undefined): void {
   if (problem !== undefined) throw new FuxiError('InvalidJob', `the SQL has a mistake: ${problem}`);
 }
 
-/** The data can be the cause, where a column was expected to have numbers. */
+/** Throws for a query that doesn't bind. Blames the data if a column was expected to be numeric. */
 function refuseMisfit(misfit: QueryMisfit | undefined): void {
   if (!misfit) return;
   const { problem, cause, reasons } = misfit;
