@@ -1,7 +1,10 @@
 import { shellLine } from '../../services/ace/core/dockerfile.ts';
 import type { Application, Instance } from '../../services/dayu/contract.ts';
 
-/** Where the release finds the newest secrets; undefined if the app has none. Without them, the command could change another database than that of the app. */
+/**
+ * Finds a healthy instance that has the app's newest secrets, so that the release command can run beside it. Undefined if the app has no secrets.
+ * With outdated secrets, the command could change a different database than the app uses.
+ */
 export async function instanceForRelease(
   { application, placements, configuration }: Application,
   command: string,

@@ -5,7 +5,7 @@ import { checkPusher } from './push-signature.ts';
 import type { AceServices } from './services.ts';
 import { signedIfNeeded } from './signed-if-needed.ts';
 
-/** Makes the job that builds a version of an app, with the variables that the app has now. */
+/** Plans the job that builds a version of an app, with the app's current variables. */
 export function createPlanBuild(services: AceServices) {
   return async function planBuild(push: Push): Promise<object> {
     await checkPusher(services, push);

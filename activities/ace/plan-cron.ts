@@ -5,7 +5,7 @@ import { packagePath } from '../../services/dayu/contract.ts';
 import { explainDayu } from '../dayu/failures.ts';
 import type { DayuServices } from '../dayu/services.ts';
 
-/** Makes the job for one run of a command: with the version and the variables that the app has now. */
+/** Plans the job for one run of a scheduled command, with the app's current version and variables. */
 export function createPlanCron({ dayuMaster }: DayuServices) {
   return async function planCron(cron: Cron): Promise<object> {
     try {

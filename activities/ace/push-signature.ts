@@ -8,7 +8,7 @@ import { refuse } from '../fuxi/failures.ts';
 import { assertMay, signerOf, type Wanted } from '../signed-by.ts';
 import type { AceServices } from './services.ts';
 
-/** Differs from that of jobs and of connections, so that no other signature counts for a push. */
+/** Domain separation: jobs and connections use other bindings, so their signatures are not valid for a push. */
 const BINDING = createHash('sha256').update('feitian push 1').digest();
 
 function challengeOf(cluster: string, { pusher: _, ...meant }: Push, expires: number): Challenge {
@@ -23,8 +23,9 @@ export function signedPush(identity: Pick<Identity, 'present'>, push: Push): Pus
 }
 
 /**
- * Checks that whoever has signed this push may register releases, and run jobs if the cluster requires signed ones. The activities of a push act with the rights of
- * the worker, so each of them calls this first. `more`: what the activity needs besides. Failures: SubmitterUnknown, PermissionDenied.
+ * Checks that the signer of a push may register releases, and run jobs if the cluster requires signed jobs. The activities of a push act with the
+ * worker's rights, so each of them calls this first. `more`: further permissions that the activity needs. Failures: SubmitterUnknown,
+ * PermissionDenied.
  */
 export async function checkPusher(
   { pushers, jobSigner }: Pick<AceServices, 'pushers' | 'jobSigner'>,

@@ -1,4 +1,4 @@
-/** Turns what a build has written into a release of Dayu, in two activities. Each can be repeated if its worker dies. */
+/** Two activities turn the output of a build into a Dayu release. Each can be retried if its worker dies. */
 import { createHash } from 'node:crypto';
 import { ApplicationFailure } from '@temporalio/activity';
 import type { BuiltPackage, Push } from '../../services/ace/contract.ts';
@@ -33,7 +33,7 @@ export function createMeasureBuild({ pangu }: Pick<AceServices, 'pangu'>) {
   };
 }
 
-/** Moves the package to where Dayu finds it. Failures: AppTooLarge, InvalidPackage. */
+/** Moves the built package into Dayu's package directory and registers the release. Failures: AppTooLarge, InvalidPackage. */
 export function createRegisterBuild(services: AceServices) {
   return async function registerBuild({ push, digest, bytes }: BuiltPackage & { push: Push }): Promise<void> {
     await checkPusher(services, push);

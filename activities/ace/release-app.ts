@@ -1,8 +1,8 @@
 /**
- * Runs the command that a Procfile names `release`, in the files of a new version that does not run yet.
+ * Runs the `release` command of a Procfile in the files of a new version, before that version is deployed.
  *
- * It is a job, like the build. But jobs get no secrets, and a database that the command should change often has its password in one. So for an app with secrets, it
- * runs beside an instance of the version before, which has them.
+ * The command normally runs as a job, like the build. But jobs get no secrets, and the password of a database to migrate is often a secret. So for an
+ * app with secrets, the command runs beside an instance of the previous version, which has them.
  */
 import { ApplicationFailure, Context } from '@temporalio/activity';
 import { APP_ROLE, type Push, releaseLogPath } from '../../services/ace/contract.ts';
@@ -21,17 +21,17 @@ import { signedIfNeeded } from './signed-if-needed.ts';
 
 interface Released {
   push: Push;
-  /** Of the package. */
+  /** SHA-256 of the package. */
   digest: string;
 }
 
 /** A job, or the instance beside which the command has to run. */
 export type ReleasePlan = { job: object } | { instance: string; node: string };
 
-/** A node that does not answer in this time has no instance for the release. */
+/** A node that does not list its instances in this time is skipped. */
 const ASK_MS = 3_000;
 
-/** Failure: ReleaseFailed, if no instance can lend its secrets. */
+/** Decides where the release command runs. Failure: ReleaseFailed, if no instance has the newest secrets. */
 export function createPlanRelease(services: AceServices) {
   return async function planRelease({ push, digest }: Released): Promise<ReleasePlan> {
     await checkPusher(services, push);
@@ -57,11 +57,14 @@ export function createPlanRelease(services: AceServices) {
   };
 }
 
-/** Of what the command prints, the end is kept. */
+/** Only this many bytes from the end of the command's output are kept. */
 const OUTPUT_BYTES_MAX = 1 << 20;
 const UNPACK_AND_RUN = `cd "$(mktemp -d)" && trap 'rm -rf "$PWD"' EXIT && tar -xzf - && "$@" < /dev/null`;
 
-/** Runs the command beside an instance. What it prints may hold secrets, so it goes into a file in Pangu, and not into Temporal. Failure: ReleaseFailed. */
+/**
+ * Runs the release command beside an instance. Its output may contain secrets, so it goes to a file in Pangu instead of Temporal. Failure:
+ * ReleaseFailed.
+ */
 export function createReleaseBeside(services: AceServices) {
   return async function releaseBeside({ push, digest, node, instance }: Released & { instance: string; node: string }): Promise<void> {
     const { app: application, cluster, version } = push;

@@ -10,7 +10,7 @@ export interface AceServices extends Pick<DayuServices, 'dayuMaster'> {
   pangu: PanguClient;
   /** The agent of a node. */
   dayuAgent(node: string): Pick<ServiceClient<typeof dayuAgentService>, 'instances' | 'exec'>;
-  /** Checks who pushes. Absent in clusters without keys. */
+  /** Verifies the signatures of pushes. Absent in clusters without keys. */
   pushers?: Submitters;
   /** Signs the jobs of a push. Set if the cluster requires signed jobs. */
   jobSigner?: Pick<Identity, 'present'>;

@@ -17,7 +17,7 @@ import { takeRunLock } from '../run-lock.ts';
 import { explainBegin } from './failures.ts';
 import type { BackupServices } from './services.ts';
 
-/** A node in Nuwa that names the workflow run that is making a backup. */
+/** Nuwa node that names the workflow run that is making a backup. */
 const LOCK_PATH = '/pangu/backup/running';
 const ASK_AGAIN_MS = 1_000;
 

@@ -46,7 +46,7 @@ export function createEndBackup(services: BackupServices) {
   };
 }
 
-/** Sums up the records that the copying steps wrote. */
+/** Sums up the records that the chunk-copying steps wrote. */
 async function copiedFiles(store: BackupStore, set: string): Promise<FilesPart> {
   const all = { indexes: [] as StoredFile[], chunks: 0, bytes: 0, missing: 0 };
   const names: string[] = [];
@@ -61,7 +61,7 @@ async function copiedFiles(store: BackupStore, set: string): Promise<FilesPart> 
   return all;
 }
 
-/** The record of each part was written by an activity that succeeded. So if one is missing, somebody deleted it. */
+/** Validates the manifest. A successful activity wrote the record of each part, so a missing record must have been deleted since. */
 function asManifest(value: unknown): Manifest {
   const parsed = manifestSchema.safeParse(value);
   if (parsed.success) return parsed.data;

@@ -4,8 +4,8 @@ import { MENDABLE } from '../../services/backup/contract.ts';
 import { reasonOf } from '../../services/base/errors.ts';
 
 /**
- * Makes a failure that the workflow hears of at once, while Temporal would repeat the activity in silence. The workflow tells people the reason. It tries again
- * unless that is useless, for example because the directory contains other data.
+ * Converts an error to a non-retryable failure, so that the workflow sees it at once instead of Temporal retrying silently. The workflow shows the
+ * reason and retries itself, unless the error is permanent (for example, the directory contains other data).
  */
 export function explainBackup(error: unknown): unknown {
   if (error instanceof ApplicationFailure || error instanceof CancelledFailure) return error;
@@ -14,7 +14,10 @@ export function explainBackup(error: unknown): unknown {
   return ApplicationFailure.create({ nonRetryable: true, type: isFinal ? error.code : MENDABLE, message, cause: error as Error });
 }
 
-/** For the first step: nothing is saved yet, so a place that looks wrong ends the backup. Whoever started it can name another one. */
+/**
+ * Like `explainBackup`, for the first step. Nothing is saved yet, so a destination that looks wrong fails the backup for good and the user can choose
+ * another.
+ */
 export function explainBegin(error: unknown): unknown {
   const isWrong = error instanceof BackupError && error.code === 'PlaceFailed' && isWrongPlace(error);
   return explainBackup(isWrong ? new BackupError('BadStore', error.reason, { cause: error }) : error);

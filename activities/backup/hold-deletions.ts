@@ -1,9 +1,9 @@
 import type { BackupServices } from './services.ts';
 
-/** Longer than any step, and than the interval at which a paused backup renews the hold. */
+/** Duration of a hold on deletions. Longer than any step, and than the interval at which a paused backup renews the hold. */
 export const HOLD_MS = 3_600_000;
 
-/** The holder's name in Pangu's masters. */
+/** Name under which Pangu's masters record the hold of a backup set. */
 export const holderOf = (set: string): string => `backup ${set}`;
 
 /** Keeps the chunks of deleted files on disk while a backup needs them. `forMs: 0` releases them. */

@@ -20,8 +20,8 @@ export interface ChunksRequest {
 }
 
 /**
- * One step of copying the chunks that the saved tables reference. Chunks that the store has from an earlier backup are only looked up. The step's record is
- * stored under its start position, so a retry replaces it. If the step is told to stop, partly copied chunks remain, and the next step continues with them.
+ * One step of copying the chunks that the saved tables reference. Chunks that an earlier backup stored are not copied again. The step's record is
+ * stored under its start position, so a retry replaces it. After a cancellation, partly copied chunks remain, and the next step resumes them.
  */
 export function createSaveChunks(services: BackupServices) {
   return async function saveChunks({ to, set, position, stepMs, bytesPerSecond }: ChunksRequest): Promise<ChunksStep> {
@@ -32,7 +32,7 @@ export function createSaveChunks(services: BackupServices) {
         const { chunks: list } = (await readJson(store, partFile(set, 'postgres'), partSchemas.postgres))!;
         await services.panguMaster.holdDeletions({ holder: holderOf(set), forMs: HOLD_MS });
 
-        /** By index in the list, because chunks finish in any order. */
+        /** Results by index in the list, because chunks finish in any order. */
         const done = new Map<number, StoredChunk | { reason: string }>();
         const places = new Map<string, number>();
         let next = position;

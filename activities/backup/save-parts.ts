@@ -41,7 +41,7 @@ export function createSaveParts(services: BackupServices) {
   };
 }
 
-/** Undefined unless all of them are recorded. */
+/** Reads the records of these parts. Undefined if any is missing. */
 async function readParts(store: BackupStore, set: string, parts: readonly (keyof Parts)[]): Promise<Partial<Parts> | undefined> {
   const known: Record<string, unknown> = {};
   for (const part of parts) known[part] = await readJson(store, partFile(set, part), partSchemas[part]);

@@ -10,23 +10,23 @@ export interface BackupServices {
   kuafu: KuafuClient;
   nuwa: NuwaClient;
   panguMaster: ServiceClient<MasterContract>;
-  /** Has the databases of RDS archive their newest log. */
+  /** Makes the RDS databases archive their newest WAL. */
   flushDatabaseLogs(): Promise<void>;
-  /** Runs `readTables` while the disks of machines have clones that stay as they are. */
+  /** Runs `readTables` while the disks of ECS guests have frozen clones. */
   withClonedDisks<T>(set: string, readTables: () => Promise<T>): Promise<T>;
   /** Whether a workflow run is still running. */
   isRunning(workflowId: string, runId: string): Promise<boolean>;
 }
 
-/** The sources of the parts of a backup. */
+/** The cluster-specific functions that a backup reads its parts through. */
 export interface BackupSources {
   /** The cluster's name. */
   readonly cluster: string;
-  /** The id of its storage. */
+  /** The id of the cluster's storage. */
   storage(): Promise<string>;
   /** The set that this cluster was restored from, if any. */
   restoredFrom(): Promise<string | undefined>;
-  /** Functions that save the parts. They are called again if they were interrupted. */
+  /** One function per step, which saves the parts of that step. An interrupted function is called again. */
   readonly save: { readonly [Step in SaveStep]: (target: PartTarget) => Promise<Pick<Parts, (typeof SAVE_STEPS)[Step][number]>> };
 }
 

@@ -7,7 +7,7 @@ const LOOK_MS = 2_000;
 
 interface Request {
   node: string;
-  /** While running rollouts hold all of them, wait until one has ended. @default false */
+  /** If every application on the node is locked by a running rollout, wait until one is unlocked. @default false */
   untilFree?: boolean;
 }
 
@@ -17,7 +17,7 @@ export function createApplicationsOn({ dayuMaster, isRunning }: Pick<DayuService
     const { applications } = await dayuMaster.applications({});
     return applications.filter(({ placements }) => placements.some((placement) => placement.node === node));
   };
-  /** A rollout that was terminated in Temporal holds nothing, although nobody has recorded its end yet. */
+  /** A rollout that was terminated in Temporal holds no lock, even though its end is not recorded yet. */
   const isHeld = async ({ rollout }: Application): Promise<boolean> =>
     rollout?.state === 'running' && (await isRunning(rollout.workflowId, rollout.runId));
   const readFree = (node: string): Promise<Application[]> =>

@@ -7,7 +7,7 @@ import type { NodeServices } from './node-services.ts';
 
 const LOOK_MS = 500;
 
-/** Waits, without a time limit, until all services of a node are registered. The node can't be used before. */
+/** Waits, without a time limit, until all services of a node are registered. The node is unusable until then. */
 export function createAwaitNode({ nuwa, panguMaster }: Pick<NodeServices, 'nuwa' | 'panguMaster'>) {
   return async function awaitNode({ id }: { id: string }): Promise<void> {
     await beating(async ({ tell, check, sleep }) => {

@@ -5,9 +5,9 @@ import { explainDayu } from './failures.ts';
 import type { DayuServices } from './services.ts';
 
 /**
- * Locks the application for one workflow run, and returns the facts that the plan needs. Idempotent for the same run. The plan goes by what really runs, so the
- * agents are asked. If the release says how many instances it needs, Fuxi chooses their nodes.
- * Failures: UnknownApplication, UnknownVersion, UnknownNode, RolloutInProgress.
+ * Locks the application for one workflow run, and returns the facts that the plan needs. Idempotent for the same run. The agents are queried, because
+ * the plan is based on what actually runs. If the release specifies instance counts, Fuxi chooses the nodes. Failures: UnknownApplication,
+ * UnknownVersion, UnknownNode, RolloutInProgress.
  */
 export function createBeginRollout({ dayuMaster, dayuAgent, fuxiMaster }: DayuServices & Pick<FuxiServices, 'fuxiMaster'>) {
   return async function beginRollout(request: { workflowId: string; runId: string; rollout: Rollout }): Promise<PlanFacts> {
@@ -23,7 +23,7 @@ export function createBeginRollout({ dayuMaster, dayuAgent, fuxiMaster }: DayuSe
   };
 }
 
-/** When a node comes back, Fuxi can know it a moment earlier than Dayu. */
+/** Adds assigned nodes that Dayu does not know yet: Fuxi can learn slightly earlier than Dayu that a node is back. */
 async function withAssigned(
   nodes: PlanFacts['nodes'],
   assigned: readonly string[],
@@ -55,10 +55,10 @@ async function assign(
   return { assignment: nodes, missing };
 }
 
-/** A node that does not answer in this time is taken to run what it should. */
+/** A node that does not answer in this time is assumed to run what is assigned to it. */
 const ASK_MS = 2_000;
 
-/** The placements, each with how much of it its node really runs: a node may have lost its disk, or a process may have ended. */
+/** Adds to each placement how much of it actually runs: a node may have lost its disk, or a process may have exited. */
 async function findInstances({ placements, earlier, nodes }: PlanFacts, dayuAgent: DayuServices['dayuAgent']): Promise<Placement[]> {
   return await Promise.all(
     placements.map(async (placement) => {

@@ -10,7 +10,7 @@ import type { NodeServices } from './node-services.ts';
 /** Checks whether these nodes may leave. If so, no other shrink can start until `endShrink`. Failures: InvalidShrink. */
 export function createBeginShrink(services: NodeServices) {
   return async function beginShrink({ holder, document }: { holder: Holder; document: Shrink }): Promise<ShrinkFacts> {
-    // Each shrink checks the remaining nodes as if no others were leaving.
+    // Shrinks exclude each other, because each checks the remaining nodes as if no other nodes were leaving.
     const other = await takeRunLock(services, SHRINK_LOCK_PATH, holder);
     const facts = {
       ...(await readClusterFacts(services)),

@@ -1,11 +1,11 @@
 import { Context } from '@temporalio/activity';
 
-/** The functions of the node that this activity needs. Tubo implements them. */
+/** The part of Tubo, the node's job agent, that this activity needs. */
 export interface LeavingNode {
   leave(control: { graceMs: number; onWaiting: (batches: number) => void; signal: AbortSignal }): Promise<void>;
 }
 
-/** Ends all jobs on the node and accepts no new ones. Task queue `tubo:<node>`. A retry continues where it was, also after a restart of Tubo. */
+/** Ends all jobs on the node and accepts no new ones. Task queue `tubo:<node>`. A retry resumes, even after a restart of Tubo. */
 export function createLeaveTubo(node: LeavingNode) {
   return async function leaveTubo({ graceMs }: { graceMs: number }): Promise<void> {
     const context = Context.current();

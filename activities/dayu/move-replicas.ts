@@ -4,7 +4,7 @@ import { createBalanceStep } from '../pangu/balance-step.ts';
 import { createDrainStep } from '../pangu/drain-step.ts';
 import type { PanguServices } from '../pangu/services.ts';
 
-/** One step of emptying a node. */
+/** One step of moving all replicas off a node. */
 export function createDrainNode(services: PanguServices) {
   const drainStep = createDrainStep(services);
   return async function drainNode(request: Parameters<typeof drainStep>[0]): Promise<MoveStep> {
@@ -13,7 +13,10 @@ export function createDrainNode(services: PanguServices) {
   };
 }
 
-/** One step of balancing the cluster, for expansions that began before a child workflow did that. It counts what has come to this node. */
+/**
+ * One step of rebalancing the cluster; counts the replicas that arrived on `node`. Used only by expansions whose histories predate the child workflow
+ * for rebalancing.
+ */
 export function createBalanceNode(services: PanguServices) {
   const balanceStep = createBalanceStep(services);
   return async function balanceNode({ node, stepMs }: { node: string; stepMs: number }): Promise<MoveStep> {

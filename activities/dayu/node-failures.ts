@@ -2,7 +2,7 @@ import { ApplicationFailure } from '@temporalio/activity';
 import { describeProblems } from '../../services/base/problems.ts';
 import type { Problem } from '../../services/dayu/contract.ts';
 
-/** The failure for a document that is not possible in the present cluster. */
+/** The failure for an expand or shrink document that the cluster's current state does not allow. */
 export function refuseNodes(type: 'InvalidExpand' | 'InvalidShrink', problems: Problem[]): ApplicationFailure {
   return ApplicationFailure.create({ nonRetryable: true, type, message: describeProblems(problems), details: [problems] });
 }

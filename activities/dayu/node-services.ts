@@ -14,10 +14,10 @@ export interface NodeServices {
 
 /** Starts and stops the roles of a node. All methods are idempotent. */
 export interface NodeProvider {
-  /** `launcher`: the roles are started and ready. `manual`: there is no launcher, and a person must start them. */
+  /** Returns `launcher` if the roles are started and ready, or `manual` if there is no launcher and an operator must start them. */
   add(node: { id: string; rack: string }): Promise<NodeKeeper>;
-  /** `launcher`: the roles are stopped for good. `manual`: a person must stop them. */
+  /** Returns `launcher` if the roles are stopped for good, or `manual` if an operator must stop them. */
   remove(id: string): Promise<NodeKeeper>;
-  /** Deletes the data of a removed node. In a cluster without a launcher, a person must do that. */
+  /** Deletes the data of a removed node. In a cluster without a launcher, an operator must do that. */
   deleteData(id: string): Promise<void>;
 }

@@ -9,7 +9,7 @@ export interface PlaceRequest {
   /** Absent: the node should no longer run the application. */
   version?: string;
   configuration: number;
-  /** Whether its instances are already healthy; false if they are about to be started. @default true */
+  /** Whether the node's instances are already healthy; false if they are about to be started. @default true */
   settled?: boolean;
   why: string;
 }

@@ -1,11 +1,11 @@
 import { ApplicationFailure, CancelledFailure, Context } from '@temporalio/activity';
 import { type DayuControl, DayuError } from '../../services/dayu/contract.ts';
 
-/** Interval between heartbeats. Workflows give up an activity after a few seconds without one. */
+/** Interval between heartbeats. An activity times out after a few seconds without one. */
 const BEAT_MS = 1_000;
 
 /**
- * Runs one request of a workflow to a node's agent. Sends its progress as a heartbeat every second, and passes on cancellation. Dayu's errors become
+ * Runs one request of a workflow to a node's agent. Sends its progress as a heartbeat every second, and forwards cancellation. Dayu's errors become
  * non-retryable failures with their code as type. Other errors are retried, such as an unreachable Nuwa or Pangu, or a stopping node.
  */
 export async function runOrder<T>(work: (control: DayuControl) => Promise<T>): Promise<T> {

@@ -1,4 +1,4 @@
-/** The steps of `shennongRemedy`. */
+/** Dependencies of the activities of `shennongRemedy`, the workflow that reacts to alerts automatically. */
 import { isDeepStrictEqual } from 'node:util';
 import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
@@ -23,7 +23,10 @@ export function createRemedyActivities({ shennong, fuxiMaster, panguMaster, supe
   const troubles = async (): Promise<Trouble[]> => (await shennong.firing({})).events.flatMap((each) => troubleOf(each) ?? []);
   const isAmong = (all: readonly Trouble[], trouble: Trouble): boolean => all.some((each) => isDeepStrictEqual(each, trouble));
   return {
-    /** Asks only whom this trouble needs, because another master may be the process that hangs. Whoever starts a remedy, it acts only on a real alert. */
+    /**
+     * Acts only if the alert is really firing, whoever started the workflow. Queries only the master that this alert concerns, because another master
+     * may be the process that hangs.
+     */
     async planRemedy(trouble: Trouble): Promise<RemedyPlan> {
       const firing = await troubles();
       if (!isAmong(firing, trouble)) return { action: { kind: 'none' }, text: 'the alert has ended' };

@@ -9,32 +9,32 @@ import { SignatureError } from './core/signature-error.ts';
 import type { FindKey, KeyHolder } from './find-key.ts';
 import { formatScope, isSameSignature, sha256, sign, signingKey } from './signing-key.ts';
 
-/** A request as it came. */
+/** An HTTP request, with the parts that a signature covers. */
 export interface ReceivedRequest {
   readonly message: IncomingMessage;
   readonly method: string;
   /** As sent, still encoded. `rawQuery` has no question mark. */
   readonly rawPath: string;
   readonly rawQuery: string;
-  /** Decoded. */
+  /** Decoded query parameters. */
   readonly query: ReadonlyMap<string, string>;
 }
 
 export interface SignatureOptions extends Expected {
   readonly findKey: FindKey;
-  /** The last line of what is signed: the SHA-256 of the body in hex, or what the protocol has instead. Called only if there is a signature. */
+  /** The last line of the canonical request: the body's SHA-256 in hex, or the protocol's placeholder for it. Called only for a signed request. */
   payloadHash(): string;
 }
 
 export interface Signer {
   readonly holder: KeyHolder;
-  /** For a body that is sent in signed chunks. */
+  /** State for verifying a body that is sent in signed chunks. */
   readonly signing: ChunkSigning;
 }
 
 /**
- * Finds out who has signed a request with AWS Signature Version 4, in a header or in its URL. Undefined: nobody.
- * Errors: SignatureError.
+ * Verifies a request's AWS Signature Version 4, from a header or the URL, and returns the signer. Undefined for an unsigned request. Errors:
+ * SignatureError.
  */
 export async function checkSignature(request: ReceivedRequest, options: SignatureOptions): Promise<Signer | undefined> {
   const signature = signatureOf(request, options);
@@ -64,7 +64,7 @@ export async function checkSignature(request: ReceivedRequest, options: Signatur
   return { holder, signing: { key, context, signature: signature.signature } };
 }
 
-/** Finds out who has signed a text as a whole, such as the policy of a form. Errors: SignatureError. */
+/** Verifies the signature of a whole text, such as the policy of a POST form, and returns the signer. Errors: SignatureError. */
 export async function checkSignedText(
   text: string,
   { credential, signature, findKey }: { credential: Credential; signature: string; findKey: FindKey },
@@ -100,7 +100,7 @@ function signatureOf({ message: { headers }, query }: ReceivedRequest, expected:
   return parseAuthorization(headers, expected);
 }
 
-/** Otherwise others could change what a request does. */
+/** Requires `host` and all `x-amz-*` headers to be signed. Otherwise a third party could change what a request does. */
 function checkSignedHeaders({ message: { headers } }: ReceivedRequest, { signedHeaders }: Signature): void {
   const missing: string[] = [];
   for (const name in headers) if ((name === 'host' || name.startsWith('x-amz-')) && !signedHeaders.includes(name)) missing.push(name);
@@ -110,7 +110,7 @@ function checkSignedHeaders({ message: { headers } }: ReceivedRequest, { signedH
   });
 }
 
-/** Node puts a space between values of the same header; signatures have none. */
+/** Node joins repeated headers with a comma and a space; the canonical request has no space. */
 function headersOf(message: IncomingMessage): (name: string) => string | undefined {
   const { headers, rawHeaders } = message;
   if (rawHeaders.length === 2 * Object.keys(headers).length) return (name) => headers[name] as string | undefined;

@@ -3,28 +3,28 @@ import { ChunkParser } from './core/chunk-parser.ts';
 import { SignatureError } from './core/signature-error.ts';
 import { isSameSignature, sha256, sign } from './signing-key.ts';
 
-/** What signs the chunks of a body: each is signed together with the signature before it. */
+/** State for verifying an `aws-chunked` body. Signatures form a chain: each covers its chunk and the previous signature. */
 export interface ChunkSigning {
   readonly key: KeyObject;
-  /** Time and scope: the second and third line of what is signed. */
+  /** Timestamp and scope: the second and third lines of the string to sign. */
   readonly context: string;
-  /** Of the request. */
+  /** The request's signature, which seeds the chain. */
   readonly signature: string;
 }
 
 export interface Chunking {
-  /** Of all chunks together. */
+  /** Total payload bytes of all chunks. */
   readonly size: number;
   /** Absent if the chunks are not signed. */
   readonly signing?: ChunkSigning | undefined;
-  /** Whether a header may follow the bytes. */
+  /** Whether a trailing header may follow the payload. */
   readonly hasTrailer: boolean;
 }
 
 const EMPTY_SHA256 = sha256('');
 const SIGNATURE_TRAILER = /^x-amz-trailer-signature:([0-9a-f]{64})$/;
 
-/** Reads a body that its client has sent in chunks, and checks their signatures. @returns the header that follows the bytes, such as `name:value` */
+/** Yields the payload of an `aws-chunked` body and verifies the chunk signatures. @returns the trailing header as `name:value` */
 export async function* readChunks(
   source: AsyncIterable<Buffer>,
   { size, signing, hasTrailer }: Chunking,
@@ -50,9 +50,9 @@ export async function* readChunks(
 
 class ChunkSignatures {
   readonly #signing: ChunkSigning;
-  /** The last one that was right. */
+  /** The last verified signature. */
   #before: string;
-  /** Of the current chunk. */
+  /** Claimed signature of the current chunk. */
   #signature = '';
   #hash: Hash | undefined;
 
@@ -72,7 +72,7 @@ class ChunkSignatures {
     this.#hash!.update(bytes);
   }
 
-  /** `line`: with the signature of the trailer. */
+  /** `line`: the line that carries the trailer's signature. */
   checkTrailer(trailer: string, line: string | undefined): void {
     const signature = SIGNATURE_TRAILER.exec(line ?? '')?.[1];
     if (signature === undefined) throw new SignatureError('IncompleteBody');

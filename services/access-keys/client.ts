@@ -1,4 +1,4 @@
-/** What the services that outside clients speak to use of access keys. */
+/** Access key functions for the services that external clients connect to. */
 export { checkSignature, checkSignedText } from './check-signature.ts';
 export { type Chunking, type ChunkSigning, readChunks } from './chunked-payload.ts';
 export { ensureClusterKey } from './cluster-key.ts';

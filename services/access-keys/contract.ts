@@ -2,13 +2,14 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 
 /**
- * An *access key* is what a client outside the cluster has: an id and a secret, with which it signs its requests. Until it is revoked, it may do what its rights
- * allow, such as `oss://local/photos:read,write`. Each service decides what a right on its own resources covers.
+ * An *access key* is the credential of a client outside the cluster: an id and a secret, with which the client signs its requests. Until it is
+ * revoked, a key may do what its rights allow, such as `oss://local/photos:read,write`. Each service decides what a right on its own resources
+ * covers.
  */
 export const ACCESS_KEY_CODES = [
-  'InvalidName', // of an access key
-  'UnknownAccessKey', // there is none with this id, or it was revoked
-  'InvalidRights', // the capabilities are not those of an access key, or wider than before
+  'InvalidName', // the key's name is invalid
+  'UnknownAccessKey', // no key has this id, or the key was revoked
+  'InvalidRights', // the capabilities are invalid for an access key, or wider than before
 ] as const;
 
 export class AccessKeyError extends FeitianError<(typeof ACCESS_KEY_CODES)[number]> {
@@ -22,7 +23,7 @@ export const rightsSchema = z
 
 export const accessKeySchema = z.object({
   accessKeyId: z.string(),
-  /** For people and logs. Several keys may have the same. */
+  /** Label for display and logs. Need not be unique. */
   name: z.string(),
   capabilities: rightsSchema,
   createdAtMs: z.number(),

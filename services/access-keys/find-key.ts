@@ -6,7 +6,7 @@ import { secretOf } from './secret.ts';
 import { accessKeys } from './tables.ts';
 import { parentOf, temporaryHolder } from './temporary-key.ts';
 
-/** Whoever signs with an access key. */
+/** The identity and rights behind an access key. */
 export interface KeyHolder {
   readonly accessKeyId: string;
   readonly name: string;
@@ -15,9 +15,9 @@ export interface KeyHolder {
 type Found = (KeyHolder & { readonly secret: string }) | undefined;
 export type FindKey = (accessKeyId: string) => Promise<Found>;
 
-/** A revocation takes effect everywhere within this time. */
+/** TTL of the key cache: a revocation takes effect everywhere within this time. */
 export const KEY_FRESH_MS = 5_000;
-/** Unknown ids are remembered too. So requests with random ids take no more memory than this. */
+/** Maximum number of cache entries. Unknown ids are cached too, so this bounds the memory that requests with random ids can take. */
 const REMEMBERED_MAX = 10_000;
 
 interface Remembered {
@@ -25,7 +25,7 @@ interface Remembered {
   readonly untilMs: number;
 }
 
-/** Looks up who has an access key. Each key is read from the database once in a few seconds. */
+/** Creates the lookup of access keys by id, with a short-lived cache in front of the database. */
 export function createFindKey(db: Queryable, clusterKey: Buffer, clock: Pick<Clock, 'monotonicMs' | 'nowMs'> = systemClock): FindKey {
   const remembered = new Map<string, Remembered>();
   const findStored: FindKey = (accessKeyId) => {

@@ -4,14 +4,14 @@ import type { AccessKey } from './contract.ts';
 
 type Caller = CallContext['caller'];
 
-/** Why the caller may not do this. Without a guard, everything is allowed. */
+/** The reason why the caller is denied the operation, if it is. In a cluster without keys (caller `NOBODY`), everything is allowed. */
 function refusalOf(caller: Caller, operation: string, resource: string): string | undefined {
   return caller === NOBODY ? undefined : caller.refusal(operation, resource);
 }
 
 export const may = (caller: Caller, operation: string, resource: string): boolean => refusalOf(caller, operation, resource) === undefined;
 
-/** Whether the caller manages everything that the key can reach. */
+/** Whether the caller has `admin` on every resource that the key can reach. */
 export const manages = (caller: Caller, { capabilities }: Pick<AccessKey, 'capabilities'>): boolean =>
   capabilities.every(({ resource }) => may(caller, 'admin', resource));
 

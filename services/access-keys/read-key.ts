@@ -14,7 +14,7 @@ export const toAccessKey = ({ id, name, capabilities, createdAt, revokedAt }: Ke
     ...(revokedAt ? { revokedAtMs: revokedAt.getTime() } : {}),
   });
 
-/** Locks the row, so that nobody else changes the key. Errors: UnknownAccessKey. */
+/** Reads a key and locks its row against concurrent changes. Errors: UnknownAccessKey. */
 export async function lockKey(tx: Queryable, accessKeyId: string): Promise<AccessKey> {
   const [row] = await tx
     .select()

@@ -12,7 +12,7 @@ export function newAccessKeyId(): string {
   return id;
 }
 
-/** 160 bits. Without the cluster's key nobody can calculate it. */
+/** Derives a key's secret (160 bits) from its id. It cannot be computed without the cluster key. */
 export function secretOf(accessKeyId: string, clusterKey: Buffer): string {
   return createHmac('sha256', clusterKey).update(accessKeyId).digest('hex').slice(0, SECRET_CHARACTERS);
 }

@@ -4,7 +4,7 @@ import { SignatureError } from './signature-error.ts';
 
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
-/** `AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…` */
+/** Parses the Authorization header: `AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…` */
 export function parseAuthorization(headers: Headers, { service, region, nowMs }: Expected): Signature {
   const timestamp = timestampOf(headers, nowMs);
   const text = String(headers.authorization);

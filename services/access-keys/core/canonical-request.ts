@@ -1,6 +1,6 @@
 /**
- * The text of a request that both sides sign. Clients may encode an address in several ways, so it is decoded and encoded again in one way.
- * See "Create a signed AWS API request" in the documentation of IAM.
+ * Inputs of the canonical request, the text that client and server both sign. Clients may encode a URL in several ways, so it is decoded and
+ * re-encoded canonically. See "Create a signed AWS API request" in the IAM documentation.
  */
 export interface SignedParts {
   readonly method: string;
@@ -24,7 +24,7 @@ const PLAIN_PATH = /^[\w.~/-]*$/;
 
 export const canonicalPath = (path: string): string => (PLAIN_PATH.test(path) ? path : path.split('/').map(recode).join('/')) || '/';
 
-/** Without the signature, which can't sign itself. */
+/** Omits the signature parameter, which can't sign itself. */
 export function canonicalQuery(query: string): string {
   if (query === '') return '';
   return query
@@ -46,7 +46,7 @@ function recode(text: string): string {
   return encodeURIComponent(decode(text)).replaceAll(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
-/** Node gives the bytes of an address as Latin-1, but clients mean UTF-8. */
+/** Node decodes the bytes of a URL as Latin-1, but clients mean UTF-8. */
 function decode(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll(/[\u0080-\u00ff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`));

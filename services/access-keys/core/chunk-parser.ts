@@ -17,7 +17,7 @@ export type ChunkPiece =
   | { readonly kind: 'bytes'; readonly bytes: Buffer }
   | { readonly kind: 'end'; readonly trailers: readonly string[] };
 
-/** Of all chunks but the last with bytes. */
+/** Minimum size of every chunk except the last non-empty one. */
 const CHUNK_BYTES_MIN = 8192;
 const LINE_BYTES_MAX = 1024;
 const TRAILERS_MAX = 16;
@@ -30,17 +30,17 @@ const SIGNED_HEADER = /^([0-9a-f]{1,12});chunk-signature=([0-9a-f]{64})$/i;
 export class ChunkParser {
   readonly #header: RegExp;
   #state: 'header' | 'bytes' | 'after bytes' | 'trailers' | 'done' = 'header';
-  /** The begin of a line whose end has not arrived. */
+  /** The start of a line whose end has not arrived. */
   #line = '';
-  /** Of the current chunk. */
+  /** Size of the current chunk. */
   #chunkSize = CHUNK_BYTES_MIN;
   #bytesLeft = 0;
-  /** Bytes that are still to come in all chunks. */
+  /** Payload bytes still expected across all chunks. */
   #sizeLeft: number;
   readonly #trailers: string[] = [];
   readonly #isSigned: boolean;
 
-  /** `size`: of all chunks together. */
+  /** `size`: total payload bytes of all chunks. */
   constructor(size: number, options: { signed: boolean }) {
     this.#sizeLeft = size;
     this.#isSigned = options.signed;
@@ -66,7 +66,7 @@ export class ChunkParser {
     }
   }
 
-  /** Call it after the last bytes. */
+  /** Throws if the body is incomplete. Call it after the last `read`. */
   finish(): void {
     if (this.#state !== 'done') throw incomplete();
   }
@@ -94,7 +94,7 @@ export class ChunkParser {
       default:
         if (line === '') {
           const isSignatureMissing = this.#isSigned && this.#trailers.length === 1;
-          if (isSignatureMissing) return undefined; // it follows after this line
+          if (isSignatureMissing) return undefined; // the trailer's signature follows this line
           this.#state = 'done';
           return { kind: 'end', trailers: this.#trailers };
         }

@@ -8,7 +8,7 @@ export interface Credential {
 
 const DAY = /^\d{4}(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])$/;
 
-/** @returns the problem as part of a sentence, if there is one. The region is not checked. */
+/** @returns the credential, or an error text to embed in a sentence. The region is not checked. */
 export function parseCredential(text: string, expectedService: string): Credential | string {
   const parts = text.split('/');
   const [accessKeyId, date, region, service, end] = parts as [string, string, string, string, string];
@@ -25,7 +25,7 @@ const quote = (text: string): string => JSON.stringify(text);
 
 const TIMESTAMP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 
-/** Milliseconds of a time such as `20130524T000000Z`. */
+/** Parses a timestamp such as `20130524T000000Z` to Unix milliseconds. */
 export function parseTimestamp(text: string): number | undefined {
   const match = TIMESTAMP.exec(text);
   if (!match) return undefined;

@@ -10,7 +10,7 @@ const NAMES_OF_VERSION_2 = ['AWSAccessKeyId', 'Signature', 'Expires'];
 export const isPresigned = (query: Query): boolean =>
   query.size > 0 && (NAMES.some((name) => query.has(name)) || NAMES_OF_VERSION_2.some((name) => query.has(name)));
 
-/** Of a presigned URL. */
+/** Parses the signature in the query of a presigned URL, and checks its expiry. */
 export function parsePresigned(query: Query, { service, region, nowMs }: Expected): Signature {
   if (NAMES_OF_VERSION_2.some((name) => query.has(name))) throw unsupportedVersion();
   const values = NAMES.map((name) => query.get(name) ?? '');

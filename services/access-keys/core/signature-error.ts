@@ -1,4 +1,4 @@
-/** The names are those of S3. Other protocols have their own names for some. */
+/** S3's error codes. Other protocols have their own names for some of them. */
 export type SignatureCode =
   | 'AccessDenied'
   | 'AuthorizationHeaderMalformed'
@@ -13,11 +13,11 @@ export type SignatureCode =
   | 'RequestTimeTooSkewed'
   | 'SignatureDoesNotMatch';
 
-/** A request is not signed as it must be. Each service tells its clients in the way of its own protocol. */
+/** A request's signature is missing, malformed or wrong. Each service reports this in its own protocol's format. */
 export class SignatureError extends Error {
   override readonly name = 'SignatureError';
   readonly code: SignatureCode;
-  /** For people. Absent where the protocol has a usual text for this code. */
+  /** Human-readable message. Absent if the protocol has a standard message for this code. */
   readonly problem: string | undefined;
   readonly details: Readonly<Record<string, string>>;
 

@@ -1,7 +1,7 @@
 import type { Credential } from './credential.ts';
 import { SignatureError } from './signature-error.ts';
 
-/** A signature of AWS Signature Version 4, from the header `Authorization` or from the query. */
+/** A parsed AWS Signature Version 4, from the `Authorization` header or the query. */
 export interface Signature extends Credential {
   /** When the request was signed, such as `20130524T000000Z`. */
   readonly timestamp: string;
@@ -11,17 +11,17 @@ export interface Signature extends Credential {
 
 /** What a server expects of a signature. */
 export interface Expected {
-  /** What AWS calls the service whose protocol the server speaks, such as `s3` or `dynamodb`. */
+  /** AWS name of the service whose protocol the server speaks, such as `s3` or `dynamodb`. */
   readonly service: string;
   /** @default any */
   readonly region?: string;
   readonly nowMs: number;
 }
 
-/** How far the clocks of a client and this server may differ. */
+/** Maximum clock skew between a client and this server. */
 export const SKEW_MS_MAX = 15 * 60 * 1000;
 
-/** How long a link or a form that others may use is valid at most: a week. */
+/** Maximum lifetime of a presigned URL or POST form: one week. */
 export const SIGNATURE_S_MAX = 7 * 24 * 60 * 60;
 
 export const unsupportedVersion = (): SignatureError =>

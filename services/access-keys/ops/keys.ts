@@ -11,7 +11,7 @@ import { newAccessKeyId, secretOf } from '../secret.ts';
 import { accessKeys } from '../tables.ts';
 import type { Caller, KeysContext } from './context.ts';
 
-/** Those that the caller could revoke, the newest first. */
+/** Lists the keys that the caller may revoke, newest first. */
 export async function keys({ db }: KeysContext, _request: object, caller: Caller): Promise<{ keys: AccessKey[] }> {
   const all = await db.select().from(accessKeys).orderBy(desc(accessKeys.createdAt), accessKeys.id);
   return { keys: all.map(toAccessKey).filter((key) => manages(caller, key)) };
@@ -34,7 +34,10 @@ export async function createKey(
   return { accessKeyId: id, secretAccessKey: secretOf(id, context.clusterKey) };
 }
 
-/** `alsoTake` takes away what the key may do for other reasons than its rights, in the same transaction. Errors: UnknownAccessKey, InvalidRights, PermissionDenied. */
+/**
+ * Reduces a key's rights. `revokeGrants` runs in the same transaction and removes permissions that the key has from other sources than its rights.
+ * Errors: UnknownAccessKey, InvalidRights, PermissionDenied.
+ */
 export async function narrowKey(
   context: KeysContext,
   { accessKeyId, capabilities }: Pick<AccessKey, 'accessKeyId' | 'capabilities'>,
