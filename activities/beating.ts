@@ -4,7 +4,7 @@ import { CancelledFailure, Context } from '@temporalio/activity';
 const BEAT_MS = 2_000;
 
 export interface Beating {
-  /** Sets the details for the following heartbeats. */
+  /** Sends a heartbeat with these details, and keeps them for the following heartbeats. */
   tell(details: unknown): void;
   /** Throws if the activity was cancelled. */
   check(): void;

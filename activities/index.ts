@@ -138,8 +138,11 @@ export interface NodeActivities {
   observe: ReturnType<typeof createObserve>;
   prepareDatabaseNode: ReturnType<typeof createPrepareDatabaseNode>;
   rejectedDatabaseParameters: ReturnType<typeof createRejectedDatabaseParameters>;
-  /** Finds out which machines this node can run. */
+  /** Detects which kinds of ECS guests this node can run. */
   probeMachineNode(): Promise<NodeAbilities>;
-  /** Deletes logs that nothing has written to for this long. @returns their bytes */
+  /**
+   * Deletes logs that have not been written to for `olderThanMs`.
+   * @returns the number of bytes deleted
+   */
   cleanLogs(request: { olderThanMs: number }): Promise<number>;
 }

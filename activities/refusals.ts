@@ -3,7 +3,10 @@ import type { FeitianError } from '../services/base/errors.ts';
 
 type Refusal = abstract new (...args: never[]) => FeitianError;
 
-/** Turns errors of these classes into failures that are not retried. Other errors, such as a service that is away, are retried. */
+/**
+ * Wraps activities so that errors of the classes in `refusals` become non-retryable failures. Other errors, such as an unavailable service, are
+ * retried.
+ */
 export function withRefusals<Activities extends Record<string, (request: never) => Promise<unknown>>>(
   refusals: readonly Refusal[],
   activities: Activities,

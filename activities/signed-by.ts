@@ -1,4 +1,7 @@
-/** Who has signed a document, and what this person may do. Temporal lets everybody who can reach it start workflows, and knows none of Feitian's rights. */
+/**
+ * Authenticates and authorizes the signer of a workflow's input document. This is needed because Temporal lets any client start workflows, and knows
+ * nothing about Feitian's permissions.
+ */
 import { hasCode, messageOf } from '../services/base/errors.ts';
 import type { SubmitterStatement } from '../services/fuxi/core/submission.ts';
 import type { Caller, Challenge, Guard } from '../services/kuafu/guard-contract.ts';
@@ -11,7 +14,7 @@ export interface Wanted {
   resource: string;
 }
 
-/** `what`: for messages, such as `job`. Failure: SubmitterUnknown. */
+/** Verifies a signature and returns its signer. `what` names the document in error messages, such as `job`. Failure: SubmitterUnknown. */
 export async function signerOf(
   guard: SignatureGuard,
   { token, proof, expires }: SubmitterStatement,
@@ -32,7 +35,7 @@ export async function signerOf(
   }
 }
 
-/** Checks the rights of a signer. `method`: for the audit log. Failure: PermissionDenied. */
+/** Checks that a signer has all the `wanted` permissions. `method` is recorded in the audit log. Failure: PermissionDenied. */
 export function assertMay(guard: SignatureGuard, signer: Caller, method: string, wanted: readonly Wanted[]): void {
   for (const { operation, resource } of wanted) {
     const reason = signer.refusal(operation, resource);

@@ -4,14 +4,15 @@ import { hasCode } from '../services/base/errors.ts';
 import type { WorkStep } from '../services/base/stepped-state.ts';
 import { beating } from './beating.ts';
 
-/** A step is done in pieces of this length, because it may be told to stop. */
+/** Duration of one piece of a step. Cancellation is checked between pieces. */
 const PIECE_MS = 1_000;
-/** A piece ends after its time, but a large object may take longer. */
+/** Added to the timeout of a piece, because a single large object can take far longer than `PIECE_MS`. */
 const LONGER_MS = 20 * 3_600_000;
 
 /**
- * Has a service do one step of long work. If it is cancelled, it ends after the present piece and returns what was done.
- * @param finalCodes of errors that fail the work, because another try would not help
+ * Runs one step of long work as a series of short calls to a service. If the activity is cancelled, it stops after the current call and returns the
+ * progress so far.
+ * @param finalCodes error codes that fail the work without a retry
  */
 export async function stepInPieces<Request extends { cursor?: string | undefined; stepMs: number }>(
   request: Request,
@@ -32,7 +33,7 @@ export async function stepInPieces<Request extends { cursor?: string | undefined
       while (!done.done && done.obstacle === undefined && !cancellationSignal.aborted && performance.now() < untilMs);
       return done;
     } catch (error) {
-      // What was done counts. The next step meets the same error.
+      // Report the progress made so far. The next step will hit the same error.
       if (done) return done;
       if (!hasCode(error, ...finalCodes)) throw error;
       throw ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason });

@@ -12,8 +12,9 @@ import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
 /**
- * Looks once whether all that a job waits for is there. If not, it fails with the type Waiting, and Temporal tries again: so a wait of any length adds nothing to the
- * history. Failures: SubmitterUnknown, PermissionDenied, InvalidJob. @returns the runs of the earlier jobs
+ * Creates the activity that checks once whether the jobs and files in a job's `after` exist. If some are missing, it fails with the type Waiting and
+ * Temporal retries it, so a wait of any length adds nothing to the history. Failures: SubmitterUnknown, PermissionDenied, InvalidJob.
+ * @returns the runs of the earlier jobs
  */
 export function createCheckAfter(services: FuxiServices) {
   return async function checkAfter(job: Job): Promise<EarlierRun[]> {

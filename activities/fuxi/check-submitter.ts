@@ -11,7 +11,7 @@ import { pathResource } from '../../services/pangu/client.ts';
 import { assertMay, type SignatureGuard, signerOf, type Wanted } from '../signed-by.ts';
 import { refuse } from './failures.ts';
 
-/** For clusters that require signed jobs (`requireSubmitter`). */
+/** Dependencies of the signature check, in clusters that require signed jobs (`requireSubmitter`). */
 export interface Submitters {
   guard: SignatureGuard;
   cluster: string;

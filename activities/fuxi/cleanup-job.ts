@@ -5,12 +5,12 @@ import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import { keepFinished } from './finished-tasks.ts';
 import type { FuxiServices } from './services.ts';
 
-/** A job must end also while Shennong is down. */
+/** Timeout for recording the job, because a job must end even while Shennong is down. */
 const RECORD_MS_MAX = 1_000;
 
 /**
- * Deletes the private files of a job run, and gives its record to Shennong. If it has failed, its finished tasks are kept for a retry. Idempotent. `copies`: destinations
- * outside Pangu.
+ * Deletes the private files of a job run and sends its record to Shennong. If the run has failed, its finished tasks are kept for a retry.
+ * Idempotent. `copies`: destination directories outside Pangu.
  */
 export function createCleanupJob({ pangu, sharedFiles, shennong }: Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'shennong'>) {
   return async function cleanupJob({
@@ -32,11 +32,11 @@ export function createCleanupJob({ pangu, sharedFiles, shennong }: Pick<FuxiServ
         () => undefined,
         () => ({ isUnrecorded: true as const }),
       );
-    // What is left in a directory that can't be reached does no harm, and the job must end.
+    // Leftover files in an unreachable directory are harmless, and the job must end.
     for (const directory of copies) await sharedFiles.endCopies(directory, runId).catch(() => {});
     if (failed) {
       await keepFinished(pangu, runId, finished).catch((error) => {
-        // For example because all disks are full. The job must end all the same.
+        // Pangu's errors, such as full disks, are ignored, because the job must still end.
         if (!(error instanceof PanguError)) throw error;
       });
     }

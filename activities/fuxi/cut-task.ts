@@ -12,8 +12,9 @@ import type { FuxiServices } from './services.ts';
 const LINES = { columns: [{ name: 'line', type: 'VARCHAR' }] };
 
 /**
- * Cuts a task into the stages of its query, if one instance would have to answer for much input. @param planned for that one instance
- * @returns without stages if the task stays as it is
+ * Splits an SQL task into the stages of its query, if a single instance would otherwise have to process a large input.
+ * @param planned the plan of the task as a single instance
+ * @returns no `stages` if the task is not split
  */
 export async function cutTask(
   services: Pick<FuxiServices, 'pangu' | 'cutTask'>,
@@ -33,7 +34,7 @@ export async function cutTask(
   if (!plan) return { notes };
   if (plan.stages.length > TASKS_MAX) return { notes: [`one instance runs the whole query, because it has ${plan.stages.length} stages`] };
   const named = namedAfter(task.name, plan);
-  // An attempt that took too long may still be writing when the next one does.
+  // The name is unique, because a timed-out activity attempt may still be writing while its retry runs.
   const path = `${taskDirectory(runId, task.name)}/stages-${newId()}.json`;
   await services.pangu.writeFile(path, JSON.stringify(named), { parents: true });
   const hidden = tables.flatMap(({ leftOut }) => leftOut);

@@ -7,10 +7,9 @@ import type { FuxiServices } from './services.ts';
 const REVOKED_MS = 3_600_000;
 
 /**
- * Sends FuxiMaster everything that one TaskMaster wants and holds. A grant that is possible at once comes back; later ones are signals. `never` is set if the request can't be met by the
- * present cluster.
- * `givenUp` are attempts on a node that no longer answers, which may still be running there. Their tokens are revoked first, so that they can't write any
- * more.
+ * Sends FuxiMaster the full demand and the held containers of one TaskMaster. A grant that is possible immediately is returned; later grants arrive
+ * as signals. `never` is set if the current cluster can't meet the request. `givenUp` lists attempts that may still be running on an unresponsive
+ * node. Their tokens are revoked first, so that they can't write any more.
  */
 export function createExchange({ fuxiMaster, nuwa }: Pick<FuxiServices, 'fuxiMaster' | 'nuwa'>) {
   return async function exchange(words: Exchange, givenUp: AttemptPlace[] = []): Promise<{ never?: string; grant?: GrantSignal }> {

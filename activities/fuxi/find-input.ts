@@ -17,19 +17,19 @@ export const LOCATED_AT_ONCE = 32;
 const HEARTBEAT_MS = 5_000;
 
 export interface PlannedFile extends InputFile {
-  /** Readers fail if the path has another version by then. */
+  /** Version of the file at planning time. Readers fail if the path has a different version when they open it. */
   version?: string | undefined;
   /** Also reveals changes that keep the size and the version, such as writes to a `random` file. */
   changedAtMs?: number | undefined;
-  /** With which it was found. */
+  /** The file pattern that matched this file. */
   pattern?: string;
-  /** Says that the same pattern also matches hidden files. One file of each pattern has it. */
+  /** A note that the pattern also matches hidden files. Set on only one file per pattern. */
   leftOut?: string;
 }
 
 export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles'>;
 
-/** Finds the input files of a task. `withHidden`: also those that are no input, because a copy must be complete. Failures: InputNotFound. */
+/** Finds the input files of a task. `withHidden` includes hidden files, which a copy needs to be complete. Failures: InputNotFound. */
 export async function findInput(services: InputServices, task: string, sources: FileSource[], withHidden = false): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
   for (const { filePattern, splitBytes } of sources) {
@@ -80,7 +80,7 @@ async function findInPangu(pangu: PanguClient, pattern: string): Promise<Planned
   return files;
 }
 
-/** Where the chunks of a file are. */
+/** Returns the byte range and the replica nodes of each chunk of a file. */
 export async function locate(pangu: PanguClient, path: string): Promise<PlannedFile['chunks']> {
   return (await pangu.locate(path)).map(({ offset, length, nodes }) => ({ offset, length, nodes }));
 }
@@ -90,7 +90,7 @@ async function findInBucket(files: FuxiServices['ossFiles'], pattern: string): P
   return found.map((object) => ({ ...object, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
 }
 
-/** All nodes see these files, so none is nearer than another. */
+/** Finds files in a directory that all nodes share. Such files have no data locality. */
 async function findShared(shared: FileFinder, pattern: string): Promise<PlannedFile[]> {
   const beat = setInterval(() => heartbeat(pattern), HEARTBEAT_MS);
   try {
@@ -108,7 +108,7 @@ async function findShared(shared: FileFinder, pattern: string): Promise<PlannedF
   }
 }
 
-/** What readers must know of the files beside their paths. */
+/** Collects the file versions and the notes about hidden files, which readers need in addition to the paths. */
 export function versionsOf(files: readonly PlannedFile[]): Pick<SplitsFile, 'versions'> & LeftOut {
   const leftOut = files.flatMap(({ leftOut = [] }) => leftOut);
   return {

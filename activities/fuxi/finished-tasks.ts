@@ -11,12 +11,12 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 import type { InputServices } from './find-input.ts';
 import { findTaskInputs } from './task-inputs.ts';
 
-/** No task can have this name. */
+/** File that describes the finished tasks. Its name is not a valid task name, so it can't collide with a task directory. */
 const DESCRIPTION = 'finished.json';
 
 /**
- * Keeps the finished tasks of a failed run and removes its other files. Does nothing if there are none, or if that was already done.
- * `finished` is absent if the run failed before its tasks began. If it is a retry, it passes on what it has taken over.
+ * Keeps the finished tasks of a failed run and removes its other files. Does nothing if there are none, or if this was already done. `finished` is
+ * absent if the run failed before its tasks began. If such a run is itself a retry, the tasks that it took over are kept.
  */
 export async function keepFinished(pangu: PanguClient, runId: string, finished?: FinishedTasks): Promise<void> {
   const directory = jobDirectory(runId);
@@ -29,7 +29,7 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
       await pangu.writeFile(`${directory}/${DESCRIPTION}`, JSON.stringify(finished));
     }
     await pangu.stat(`${directory}/${DESCRIPTION}`);
-    // Its age counts from now.
+    // The retention period of the directory starts at the failure.
     await pangu.utimes(directory, { modifiedAtMs: Date.now() });
     await pangu.mkdir(FAILED_JOBS_DIRECTORY, { recursive: true });
     await pangu.rename(directory, failedJobDirectory(runId));
@@ -38,7 +38,10 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
   }
 }
 
-/** Moves what the run `from` has finished to the run `runId`. Returns undefined if nothing is left, or if the tasks were others. Idempotent. */
+/**
+ * Moves the finished tasks of the run `from` to the run `runId`. Returns undefined if none were kept, or if the task definitions differ (`digest`).
+ * Idempotent.
+ */
 export async function takeOverFinished(
   pangu: PanguClient,
   { runId, from, digest }: { runId: string; from: string; digest: string },
@@ -46,7 +49,7 @@ export async function takeOverFinished(
   const kept = await describedIn(pangu, failedJobDirectory(from));
   if (kept?.digest === digest) {
     await pangu.rename(failedJobDirectory(from), jobDirectory(runId)).catch((error) => {
-      if (!hasCode(error, 'ENOENT')) throw error; // another call was faster
+      if (!hasCode(error, 'ENOENT')) throw error; // a concurrent call has already moved it
     });
   }
   const taken = await describedIn(pangu, jobDirectory(runId));
@@ -54,8 +57,8 @@ export async function takeOverFinished(
 }
 
 /**
- * Discards the tasks that the run `runId` has taken over if their input has changed, and those that read from them. Idempotent.
- * Failures: InputNotFound; nothing is discarded then.
+ * Discards each task that the run `runId` took over and whose input has changed, and all tasks downstream of it. Idempotent. Failures: InputNotFound;
+ * nothing is discarded then.
  */
 export async function dropOutdated(services: InputServices, runId: string, job: Job, finished: FinishedTasks): Promise<FinishedTasks> {
   const present = new Map<string, Fingerprints>();
@@ -68,7 +71,7 @@ export async function dropOutdated(services: InputServices, runId: string, job: 
     done: Object.fromEntries(Object.entries(finished.done).filter(([name]) => !outdated.has(name))),
     outdated: { ...finished.outdated, ...Object.fromEntries(outdated) },
   };
-  // The description comes last, so that a call after a crash finds the same tasks outdated and removes what is left of them.
+  // The description is written last, so that a retry after a crash finds the same tasks outdated and finishes removing them.
   for (const name of outdated.keys())
     await services.pangu.rm(taskDirectory(runId, name), { recursive: true, force: true, skipTrash: true });
   await services.pangu.writeFile(`${jobDirectory(runId)}/${DESCRIPTION}`, JSON.stringify(valid));

@@ -7,8 +7,8 @@ import type { PlannedFile } from './find-input.ts';
 import type { FuxiServices } from './services.ts';
 
 /**
- * Chooses the names of the copies, and makes the directory where they lie until they are complete.
- * Failures: InvalidJob (two files would have the same name, or one that Pangu does not allow), StorageFailed.
+ * Chooses the names of the copied files, and creates the staging directory that holds them until they are complete. Failures: InvalidJob (two files
+ * would have the same name, or Pangu does not allow a name), StorageFailed.
  */
 export async function planCopy(
   { pangu, sharedFiles }: Pick<FuxiServices, 'pangu' | 'sharedFiles'>,

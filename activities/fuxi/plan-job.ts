@@ -94,7 +94,7 @@ export function createPlanJob(services: FuxiServices) {
   };
 }
 
-/** A mistake in the query of a later task would show only when the tasks before it have run. */
+/** Validates SQL up front. Otherwise an error in the query of a downstream task would appear only after the upstream tasks have run. */
 async function assertQueriesAreValid({ sql }: FuxiServices, job: Job): Promise<void> {
   const isLaterQuery = ({ program, input }: Task): boolean => 'sql' in program && input.kind === 'shuffle';
   const problems = Object.values(job.tasks).some(isLaterQuery) ? await sql.problems(job) : [];
@@ -109,7 +109,7 @@ function outdatedNotes(name: string, { outdated = {} }: Pick<FinishedTasks, 'out
   return Object.hasOwn(outdated, name) ? [`its result from the failed run is not reused, because ${outdated[name]}`] : [];
 }
 
-/** A finished task has written its output for a certain number of readers. */
+/** Pins the instance count of a task that reads from a finished task, whose output is already partitioned for that many readers. */
 function fixedInstances(task: Task, finished: FinishedTasks | undefined): { instances?: number } {
   const readsFinished = task.input.kind === 'shuffle' && task.input.from.some((name) => finished && Object.hasOwn(finished.done, name));
   return readsFinished ? { instances: finished!.planned[task.name]!.instances } : {};
@@ -201,19 +201,19 @@ function sameInstances(task: Task, source: Task, instances: number): number {
 /** Longer lists of splits go into a file, as payloads should stay small. */
 const SPLITS_TEXT_MAX = 2_000;
 
-/** Each batch of the task gets what this returns. */
+/** Returns the splits inline if they are small, and otherwise the path of a file that holds them. Each batch of the task carries the result. */
 async function keepSplits(pangu: PanguClient, directory: string, splits: SplitsFile): Promise<Splits> {
   const text = JSON.stringify(splits);
   return text.length <= SPLITS_TEXT_MAX ? splits : await keepText(pangu, `${directory}/splits`, text);
 }
 
-/** The plan of a job with 100 tasks must stay below Temporal's limit for payloads. */
+/** Moves the per-instance facts of a large task into a file, so that the plan of a job with 100 tasks stays below Temporal's payload limit. */
 async function keepFacts(pangu: PanguClient, directory: string, facts: InstanceFacts): Promise<InstanceFacts & { facts?: string }> {
   if (facts.bytes.length <= INSTANCES_IN_JOB_MAX) return facts;
   return { bytes: [], preferred: [], nodes: [], facts: await keepText(pangu, `${directory}/facts`, JSON.stringify(facts)) };
 }
 
-/** The file has a name of its own: an attempt that took too long may still be writing when the next one does. */
+/** Writes `text` to a uniquely named file, because a timed-out activity attempt may still be writing while its retry runs. */
 async function keepText(pangu: PanguClient, name: string, text: string): Promise<string> {
   const path = `${name}-${newId()}.json`;
   await pangu.writeFile(path, text, { parents: true });
@@ -228,7 +228,7 @@ async function assertDestinationIsFree({ pangu, ossFiles }: FuxiServices, job: J
   const published = publishedOutput(task);
   if (!published) return;
   const { directory, overwrite } = published;
-  // Objects have no trash.
+  // Overwritten objects can't be recovered, because OSS has no trash.
   if (overwrite && isObject(directory) && holdsInput(job, directory))
     throw refuse('InvalidJob', `${directory} can have input of this job, and "overwrite" would delete it; choose another destination`);
   if (isObject(directory)) {
@@ -255,7 +255,7 @@ async function assertDestinationIsFree({ pangu, ossFiles }: FuxiServices, job: J
  * only created on request.
  */
 const AUTO_INSTANCES_MAX = 500;
-/** What an instance can merge in the memory of a default container. */
+/** Input bytes that one instance can merge within the memory of a default container. */
 const MERGED_BYTES = 64 << 20;
 
 const rangesOf = (bytes: number): number => Math.min(AUTO_INSTANCES_MAX, Math.max(1, Math.ceil(bytes / MERGED_BYTES)));

@@ -14,8 +14,8 @@ interface PlannedQuery {
 }
 
 /**
- * Decides how the input of a task with SQL is read, and by how many instances. Where it writes to files, `"auto"` gives one answer for all of the input: a query
- * that needs several rows runs as one instance.
+ * Decides how the input of an SQL task is read, and by how many instances. If the task writes to files, `"auto"` must give one result for the whole
+ * input, so a query that is not row by row runs as a single instance.
  */
 export async function planQuery(services: Pick<FuxiServices, 'sql'>, task: Task, files: readonly PlannedFile[]): Promise<PlannedQuery> {
   const { program, input, instances } = task;
@@ -32,7 +32,10 @@ export async function planQuery(services: Pick<FuxiServices, 'sql'>, task: Task,
 
 const PARTS = 'each instance answers for its own part of the input';
 
-/** @returns undefined for lines */
+/**
+ * Determines the columns and read options of the input files.
+ * @returns undefined unless the task runs SQL on CSV, JSON or Parquet
+ */
 export async function readTable(
   { sql }: Pick<FuxiServices, 'sql'>,
   { program }: Task,

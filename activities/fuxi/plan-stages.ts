@@ -12,8 +12,8 @@ import { refuse } from './failures.ts';
 import { LOCATED_AT_ONCE, locate } from './find-input.ts';
 
 /**
- * Plans the tasks that run stages of a query. The query was planned before, but the job must fit to that plan, and each instance should run near its files.
- * Failures: InvalidJob.
+ * Plans the tasks that run stages of a query. The query already has a plan; this checks that the tasks match it, and finds the nodes that hold the
+ * input of each instance. Failures: InvalidJob.
  */
 export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Promise<Map<string, PlannedTask>> {
   const plans = new Map<string, QueryPlan>();

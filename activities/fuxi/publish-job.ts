@@ -6,12 +6,12 @@ import { winningAttempt } from '../../services/fuxi/core/winners.ts';
 import { explainPangu, refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
-/** With 100,000 files. */
+/** Timeout for publishing to OSS. Long enough for 100,000 files. */
 const PUBLISH_MS_MAX = 600_000;
 
 /**
- * Publishes the output of all winning attempts: all directories of Pangu in one commit, and objects in one for each destination. Does nothing if that was already
- * done. Failures: OutputExists, StorageFailed.
+ * Publishes the output of all winning attempts: one commit for all Pangu directories, and one commit per OSS destination. Idempotent. Failures:
+ * OutputExists, StorageFailed.
  */
 export function createPublishJob({ pangu, ossFiles }: FuxiServices) {
   return async function publishJob({ runId, publications }: { runId: string; publications: TaskPublication[] }): Promise<void> {

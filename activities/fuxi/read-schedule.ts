@@ -5,19 +5,22 @@ import { groupsAbove } from '../../services/shennong/core/job-message.ts';
 
 export interface ScheduleServices {
   schedules: {
-    /** Undefined if there is no such schedule. @param timezone of the job, if it has one */
+    /**
+     * Returns undefined if there is no such schedule.
+     * @param timezone the job's time zone, if it has one
+     */
     fieldsOf(scheduleId: string, timezone: string | undefined): Promise<ScheduleFields | undefined>;
     hasStarted(workflowId: string): Promise<boolean>;
   };
   shennong: Pick<ServiceClient<typeof shennongService>, 'teams'>;
 }
 
-/** A job must start also while Shennong is down. */
+/** Timeout for listing the teams, because a job must start even while Shennong is down. */
 const TEAMS_MS_MAX = 1_000;
 
 export function createScheduleActivities({ schedules, shennong }: ScheduleServices) {
   return {
-    /** What the schedule that has started a job says about its date, and whether anybody is told if the job fails. */
+    /** Reads the fields that determine a job's date from the schedule that started it. `isUntold`: no team is notified if the job fails. */
     async readSchedule(request: {
       scheduleId: string;
       timezone?: string | undefined;

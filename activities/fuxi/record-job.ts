@@ -1,7 +1,7 @@
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import type { FuxiServices } from './services.ts';
 
-/** Gives the record of a job to Shennong, which tells its team if it has failed or is late. Idempotent. */
+/** Sends the record of a job to Shennong, which notifies the job's team if the job has failed or is late. Idempotent. */
 export function createRecordJob({ shennong }: Pick<FuxiServices, 'shennong'>) {
   return async function recordJob(record: JobRecord): Promise<void> {
     await shennong.recordJob(record);

@@ -1,4 +1,4 @@
-/** Finds everything that a task reads from storage, and fingerprints it, so that a retry can tell whether the result of the task is still valid. */
+/** All files that a task reads from storage, with fingerprints that let a retry check whether the task's result is still valid. */
 import { createHash } from 'node:crypto';
 import { hasCode } from '../../services/base/errors.ts';
 import type { Task } from '../../services/fuxi/core/document.ts';
@@ -40,7 +40,7 @@ function programFiles({ program, package: archive, image }: Task): string[] {
   return [archive, image, module].filter((path) => path !== undefined);
 }
 
-/** A missing program is reported by the attempt that needs it. */
+/** Returns the metadata that identifies a version of a program file. A missing file is not an error here: the attempt that needs it reports it. */
 async function programFacts(pangu: PanguClient, path: string): Promise<unknown[]> {
   try {
     const { id, size, modifiedAtMs } = await pangu.stat(path);

@@ -2,29 +2,29 @@ import { counter, gauge, histogram } from './declare-metric.ts';
 import type { MetricSpecs } from './metrics.ts';
 
 /**
- * A service that programs outside of the cluster use, and in which they keep things, such as buckets. Its metrics, dashboard and alerts follow from this
+ * Describes a service that external clients use to store resources, such as buckets. Its metrics, dashboard and alerts are generated from this
  * declaration (dashboards/client-service.ts).
  */
 export interface ClientService<Thing extends string = string> {
-  /** In the names of its metrics. */
+  /** Used in metric names. */
   name: string;
-  /** Of its dashboard. */
+  /** Title of the dashboard. */
   title: string;
-  /** For people, as in "requests to object storage". */
+  /** Human-readable name of the service, as in "requests to object storage". */
   about: string;
-  /** As in "Requests of S3 clients". */
+  /** Human-readable name of the clients, as in "Requests of S3 clients". */
   clients: string;
-  /** What clients make, such as `bucket`. */
+  /** The kind of resource that clients create, such as `bucket`. */
   thing: Thing;
-  /** What is in it, such as `objects`. */
+  /** The items that such a resource contains, such as `objects`. */
   contents: string;
-  /** What counts, as in "all versions count". */
+  /** A note on which items the gauges count, as in "all versions count". */
   counted: string;
-  /** Name of the alert about requests that fail. Each alert has a runbook. */
+  /** Name of the alert for failing requests. Each alert has a runbook. */
   failingAlert: string;
 }
 
-/** `action` is the right that a request needs, such as `GetObject`. */
+/** Declares the metrics of a client service. The label `action` is the permission that a request needs, such as `GetObject`. */
 export function clientServiceMetrics<const Thing extends string>({ name, clients, thing, contents, counted }: ClientService<Thing>) {
   const ofThing = (what: string) => `feitian_${name}_${thing}_${what}` as const;
   return {
@@ -47,9 +47,9 @@ export function clientServiceMetrics<const Thing extends string>({ name, clients
 }
 export type ClientServiceMetrics = ReturnType<typeof clientServiceMetrics<string>>;
 
-/** One whose things can have quotas. It has one more metric, and adds `quotaPanel` to its dashboard and `quotaAlert` to its alerts. */
+/** A client service whose resources can have quotas. It has one more metric, and adds `quotaPanel` to its dashboard and `quotaAlert` to its alerts. */
 export interface ServiceWithQuotas<Thing extends string = string> extends ClientService<Thing> {
-  /** What clients notice when something is full. */
+  /** Describes what clients see when a quota is exhausted. */
   whenFull: string;
   almostFullAlert: string;
 }

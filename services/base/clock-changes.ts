@@ -1,12 +1,12 @@
-/** When the clocks of a time zone are changed. Local times are given as if they were in UTC. */
+/** Finds the clock changes of a time zone, such as daylight saving time transitions. Local times are encoded as if they were UTC timestamps. */
 
-/** Local times that do not exist, because the clocks go forward, or that come twice, because they go back. */
+/** A range of local times that is skipped because the clocks go forward, or repeated because they go back. */
 export interface ClockChange {
   readonly kind: 'missing' | 'repeated';
   readonly fromMs: number;
-  /** Not included. */
+  /** End of the range, exclusive. */
   readonly untilMs: number;
-  /** How far the local time is ahead of UTC afterwards. */
+  /** UTC offset after the change. */
   readonly offsetMs: number;
 }
 
@@ -36,7 +36,7 @@ export function clockChanges(timeZone: string, { year, years }: { year: number; 
   return changes;
 }
 
-/** How far the local time is ahead of UTC, in ms. */
+/** Returns a function that gives the time zone's UTC offset at a timestamp, in ms. */
 export function offsetOf(timeZone: string): (ms: number) => number {
   const fields = { year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric' } as const;
   const format = new Intl.DateTimeFormat('en', { timeZone, hourCycle: 'h23', ...fields });

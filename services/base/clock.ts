@@ -20,7 +20,7 @@ export const systemClock: Clock = {
   },
 };
 
-/** A clock for tests, which only moves when it is told to. */
+/** A fake clock for tests, which moves only when `advance` is called. */
 export class ManualClock implements Clock {
   #nowMs: number;
   #sleepers: { atMs: number; wake: () => void }[] = [];

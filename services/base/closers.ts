@@ -1,4 +1,4 @@
-/** Closes what was opened, in reverse order, when its owner stops or when its start has failed half way. */
+/** A stack of cleanup functions, run in reverse order when the owner stops or fails halfway through its start. */
 export class Closers {
   readonly #closers: (() => unknown)[] = [];
   #closing: Promise<void> | undefined;
@@ -7,7 +7,7 @@ export class Closers {
     this.#closers.push(close);
   }
 
-  /** Safe to call twice. If something can't be closed, the others still are. Rejects with the first error. */
+  /** Safe to call twice. All cleanup functions run even if some fail. Rejects with the first error. */
   close(): Promise<void> {
     return (this.#closing ??= this.#closeAll());
   }

@@ -1,6 +1,6 @@
 import { wrap } from './wrap.ts';
 
-/** Lines of Markdown that show any text as it is. */
+/** Returns the lines of a Markdown code block that shows `text` literally. */
 export function codeBlock(text: string): string[] {
   return ['```', wrap(text).replaceAll('```', "'''"), '```'];
 }

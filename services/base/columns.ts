@@ -22,7 +22,7 @@ export function alignRows(rows: readonly (readonly string[])[], columns: readonl
   );
 }
 
-/** The same, with the first `left` columns left-aligned and the others right-aligned. */
+/** Like `alignRows`, with the first `left` columns left-aligned and the others right-aligned. */
 export function alignColumns(rows: readonly (readonly string[])[], { left }: { left: number }): string[] {
   return alignRows(
     rows,

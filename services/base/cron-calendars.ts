@@ -1,9 +1,9 @@
 /**
- * Says in the words of a Temporal Schedule when a line of a crontab runs. The result is a part of a `ScheduleSpec`.
+ * Translates a cron expression into the calendars of a Temporal `ScheduleSpec`.
  *
- * Temporal reads such lines itself, but not like cron: if both days are restricted, it wants both to match. And in the nights in which clocks change, it leaves
- * out times that do not exist, and starts once or twice at those that come twice, depending on the time zone. So the hour that is missing or repeated gets one
- * run, when it is over.
+ * Temporal can parse cron expressions itself, but differs from cron: if both day fields are restricted, it requires both to match. At clock changes,
+ * it drops skipped local times, and runs once or twice at repeated ones, depending on the time zone. These calendars give a skipped or repeated hour
+ * exactly one run, at the end of that hour.
  */
 import { type ClockChange, clockChanges } from './clock-changes.ts';
 import { type Cron, runsOn } from './cron.ts';
@@ -41,25 +41,25 @@ export interface Calendar {
 export interface CronCalendars {
   timezone: string;
   calendars: Calendar[];
-  /** Times that match a calendar, and yet are left out. */
+  /** Times to exclude although they match a calendar. */
   skip: Calendar[];
 }
 
 /**
- * Intervals count from 1970, so one that is as long as the time since then names an instant. No calendar can tell the two instants of a repeated time apart. The
- * interval matches again more than 50 years later, far beyond `YEARS`.
+ * An interval that stands for a single instant. Intervals count from 1970, so one whose length is a timestamp first fires at that timestamp.
+ * Calendars can't distinguish the two instants of a repeated local time. The interval fires again more than 50 years later, far beyond `YEARS`.
  */
 interface Interval {
   every: number;
 }
 
-/** The number of years for which the changes of clocks are listed. */
+/** Number of years ahead for which clock changes are listed. */
 const YEARS = 30;
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-/** `year`: the present one. */
+/** `year` is the current year. */
 export function cronCalendars(cron: Cron, year: number): CronCalendars {
   const changes = clockChanges(cron.timeZone, { year, years: YEARS });
   const changing = cron.hours.length === 24 ? [] : changes.filter((change) => runsInOrBefore(cron, change));
@@ -67,7 +67,7 @@ export function cronCalendars(cron: Cron, year: number): CronCalendars {
   return hourlyInUtc(cron, changes) ?? inTimeZone(cron, changes, changing, late);
 }
 
-/** The same for a schedule whose times stand for periods of data, so that none of them may be merged with another (cron-changes.ts). */
+/** Like `cronCalendars`, for a schedule whose times stand for periods of data, so that no two runs may be merged (cron-changes.ts). */
 export function periodCalendars(cron: Cron, year: number): CronCalendars & { intervals?: Interval[] } {
   const changes = clockChanges(cron.timeZone, { year, years: YEARS });
   const inUtc = changes.every(isWholeHours) && hourlyInUtc(cron, changes);
@@ -81,11 +81,14 @@ export function periodCalendars(cron: Cron, year: number): CronCalendars & { int
   };
 }
 
-/** East of Greenwich, Temporal takes the hour before the repeated one for it, and starts its runs again an hour later. */
+/** Also checks the hour before the change: east of Greenwich, Temporal mistakes that hour for the repeated one, and repeats its runs an hour later. */
 const runsInOrBefore = (cron: Cron, change: ClockChange): boolean =>
   timesWithin(cron, { ...change, fromMs: change.fromMs - HOUR_MS }).length > 0;
 
-/** Temporal may skip one run in an hour that is repeated. Where clocks change by whole hours, a schedule that runs every hour means the same in UTC. */
+/**
+ * Expresses an hourly schedule in UTC, because Temporal may skip one run in a repeated hour. The two are equivalent where clocks change by whole
+ * hours.
+ */
 function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: readonly ClockChange[]): CronCalendars | undefined {
   const isHourly = hours.length === 24 && days.length === 31 && months.length === 12 && weekdays.length === 7;
   const [aheadMs, ...others] = new Set(changes.map(({ offsetMs }) => (offsetMs + DAY_MS) % HOUR_MS));
@@ -94,7 +97,10 @@ function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: 
   return { timezone: 'UTC', calendars: [{ minute: allOr(inUtc, 60), hour: '*' }], skip: [] };
 }
 
-/** @param changing the changes whose repeated times are left out @param late those that get a run when they are over */
+/**
+ * @param changing the clock changes whose repeated times are skipped
+ * @param late the clock changes that get a catch-up run at their end
+ */
 function inTimeZone(cron: Cron, changes: ClockChange[], changing: ClockChange[], late: ClockChange[]): CronCalendars {
   const { days, months, weekdays, isEitherDay, timeZone } = cron;
   const time = { minute: allOr(cron.minutes, 60), hour: allOr(cron.hours, 24) };
@@ -104,7 +110,7 @@ function inTimeZone(cron: Cron, changes: ClockChange[], changing: ClockChange[],
   const usual = isEitherDay
     ? [ofMonth, ofWeek].map((day) => ({ ...time, ...ofYear, ...day }))
     : [{ ...time, ...ofYear, ...ofMonth, ...ofWeek }];
-  // On a day that has no midnight, Temporal sees the weekday of the day before.
+  // On a day whose midnight is skipped, Temporal uses the weekday of the previous day.
   const withoutMidnight = changes.filter(({ kind, fromMs }) => kind === 'missing' && fromMs % DAY_MS === 0 && runsOn(cron, fromMs));
   const instead = late.map(({ untilMs }) => ({ fromMs: untilMs, untilMs: untilMs + MINUTE_MS }));
   const repeated = changing.filter(({ kind }) => kind === 'repeated').flatMap(hoursOf);
@@ -126,7 +132,7 @@ interface Span {
   readonly untilMs: number;
 }
 
-/** A calendar can only name minutes of one hour. */
+/** Splits a span at full hours, because a calendar can only list minutes within one hour. */
 function hoursOf({ fromMs, untilMs }: Span): Span[] {
   const hours: Span[] = [];
   for (let ms = fromMs; ms < untilMs; ) {

@@ -1,20 +1,20 @@
 /**
- * What a schedule does where clocks change, if each of its times stands for a period of data. Every time that the clock shows gets one run, also if it shows it
- * twice. The times that the clock skips get one run together, unless the schedule runs every hour then, because an hour that does not exist has no data. Local
- * times are given as if they were in UTC.
+ * Computes the runs of a schedule around a clock change, when each scheduled time stands for a period of data. Every existing local time gets exactly
+ * one run, even if it occurs twice. Skipped local times share one run, unless the schedule is hourly around the change, because an hour that does not
+ * exist has no data. Local times are encoded as if they were UTC timestamps.
  */
 import type { ClockChange } from './clock-changes.ts';
 import { type Cron, runsOn } from './cron.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
-/** Sets a run apart from the one that the schedule has at the full minute. */
+/** Delay that distinguishes an extra run from the regular run at the same minute. */
 const APART_MS = 1_000;
 
 /** A run for a time within a clock change. */
 export interface ChangeRun {
   readonly localMs: number;
-  /** When it starts, in UTC. */
+  /** Start of the run, in UTC. */
   readonly startMs: number;
 }
 
@@ -29,10 +29,10 @@ export function timesWithin(cron: Cron, { fromMs, untilMs }: ClockChange): numbe
   return times;
 }
 
-/** When the missing or repeated times are over, in UTC. */
+/** End of the skipped or repeated times, in UTC. */
 export const endOf = ({ untilMs, offsetMs }: ClockChange): number => untilMs - offsetMs;
 
-/** On Lord Howe Island, clocks change by half an hour, and on the Chatham Islands at 02:45. */
+/** Not true everywhere: clocks change by half an hour on Lord Howe Island, and at 02:45 on the Chatham Islands. */
 export const isWholeHours = ({ fromMs, untilMs }: ClockChange): boolean => fromMs % HOUR_MS === 0 && untilMs % HOUR_MS === 0;
 
 const isOneWholeHour = (change: ClockChange): boolean => isWholeHours(change) && change.untilMs - change.fromMs === HOUR_MS;
@@ -43,18 +43,18 @@ export function isHourlyAround({ hours }: Cron, { fromMs, untilMs }: ClockChange
   return true;
 }
 
-/** When the run starts that makes up for the times of a change, in UTC. */
+/** Start of the catch-up run for a clock change, in UTC. */
 const lateStartMs = (cron: Cron, change: ClockChange): number => endOf(change) + (runsAt(cron, change.untilMs) ? APART_MS : 0);
 
-/** The time of the schedule that a run makes up for, if it starts when a change is over. */
+/** If `startMs` is the start of a catch-up run, returns the scheduled local time that the run stands for. */
 export function delayedTime(cron: Cron, change: ClockChange, startMs: number): number | undefined {
   const isOwnRun = change.kind === 'repeated' && runsAt(cron, change.untilMs);
   return startMs === lateStartMs(cron, change) && !isOwnRun ? timesWithin(cron, change)[0] : undefined;
 }
 
 /**
- * The local times around a change that can't be left to Temporal's calendars. Unless exactly one whole hour is repeated, Temporal starts runs at wrong times in
- * the hours around it.
+ * The local times around a change that Temporal's calendars get wrong. Unless exactly one whole hour is repeated, Temporal starts runs at wrong times
+ * in the surrounding hours.
  */
 export function unreliableTimes(change: ClockChange): ClockChange {
   if (change.kind === 'missing' || isOneWholeHour(change)) return change;

@@ -1,10 +1,10 @@
 /**
- * Reads the times of a line of a crontab, as cron(8) does: five fields, or a short form such as `@daily`. A time zone may stand before them, as in
- * `CRON_TZ=Europe/Berlin 0 3 * * *`.
+ * Parses a cron expression as cron(8) does: five fields, or a short form such as `@daily`. A time zone may precede it, as in `CRON_TZ=Europe/Berlin 0
+ * 3 * * *`.
  */
 import { quantity } from './units.ts';
 
-/** Each field has all values that match, in order. */
+/** A parsed cron expression. Each field lists all matching values in ascending order. */
 export interface Cron {
   readonly minutes: readonly number[];
   readonly hours: readonly number[];
@@ -13,12 +13,12 @@ export interface Cron {
   readonly months: readonly number[];
   /** 0 is Sunday. */
   readonly weekdays: readonly number[];
-  /** The days of the month and those of the week are both restricted, so a day must match only one of them. */
+  /** Day of month and day of week are both restricted, so a day has to match only one of them. */
   readonly isEitherDay: boolean;
   readonly timeZone: string;
 }
 
-/** The message says what is wrong, for people. */
+/** An invalid cron expression. The message is meant for users. */
 export class CronError extends Error {}
 
 interface Field {
@@ -63,7 +63,7 @@ export function parseCron(text: string): Cron {
     days: valuesOf(day, DAY),
     months: valuesOf(month, MONTH),
     weekdays: [...new Set(valuesOf(weekday, WEEKDAY).map((value) => value % 7))].sort(),
-    // Like cron, which takes a field that begins with an asterisk for one without a restriction, also if it has a step.
+    // As in cron, a field that begins with an asterisk counts as unrestricted, even if it has a step.
     isEitherDay: !day.startsWith('*') && !weekday.startsWith('*'),
     timeZone,
   };
@@ -103,7 +103,7 @@ function valuesOf(text: string, field: Field): number[] {
     const [, first = '', last, step] = /^([^-/]+)(?:-([^-/]+))?(?:\/(\d+))?$/.exec(part) ?? [];
     if (first === '' || step === '0' || (first === '*' && last !== undefined)) throw new CronError(`the ${what} "${part}" cannot be read`);
     const from = first === '*' ? min : numberOf(first, field);
-    // `5/15` goes on to the end.
+    // `5/15` means from 5 to the field's maximum.
     const until = last !== undefined ? numberOf(last, field) : first === '*' || step !== undefined ? max : from;
     if (until < from) throw new CronError(`${what} ${part} ends before it begins; write two parts, such as ${first}-${max},${min}-${last}`);
     for (let value = from; value <= until; value += Number(step ?? 1)) values.add(value);

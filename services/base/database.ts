@@ -8,8 +8,8 @@ import { FeitianError } from './errors.ts';
 import { type Random, systemRandom } from './random.ts';
 
 /**
- * Access to Postgres for services that have tables. The connection pool connects on demand and reconnects after a failure. While Postgres is down, calls fail
- * with errors for which `isDatabaseAway` returns true, and later calls try again.
+ * Access to Postgres for services that have tables. The connection pool connects on demand and reconnects after a failure. While Postgres is down,
+ * calls fail with errors for which `isDatabaseUnavailable` returns true, and later calls try again.
  */
 export type Queryable = Pick<PgDatabase<PostgresJsQueryResultHKT>, 'execute' | 'select' | 'insert' | 'update' | 'delete'>;
 export type Database = PgDatabase<PostgresJsQueryResultHKT>;
@@ -20,7 +20,7 @@ export interface OpenDatabase {
   close(): Promise<void>;
 }
 
-/** More connections than cores allow Postgres to commit in groups. Each connection costs Postgres about 5 MB. */
+/** Having more connections than cores lets Postgres use group commit. Each connection costs Postgres about 5 MB. */
 const CONNECTIONS_MAX = 16;
 
 /** `settings`: Postgres settings for these connections only. */
@@ -39,8 +39,8 @@ export function openDatabase(url: string, options: { connectionsMax?: number; se
 }
 
 /**
- * Returns `settings` if connections can have them. A connection pooler such as PgBouncer may reject unknown settings; then the result is empty. They can't be
- * set later either, because a pooler shares connections between clients.
+ * Returns `settings` if the server accepts them as startup parameters. A connection pooler such as PgBouncer may reject unknown settings; then the
+ * result is empty. They can't be set later either, because a pooler shares connections between clients.
  */
 export async function acceptedSettings(url: string, settings: Record<string, string>): Promise<Record<string, string>> {
   const client = postgres(url, { max: 1, connection: settings, connect_timeout: 5, onnotice: () => {} });
@@ -55,8 +55,8 @@ export async function acceptedSettings(url: string, settings: Record<string, str
 }
 
 /**
- * Drizzle sends every statement without a name. With a name, Postgres parses and plans each statement only once per connection. Statements must not contain
- * values, or there would be endless names. Drizzle's templates never contain any.
+ * Makes the client use named prepared statements, which Postgres parses and plans only once per connection. Drizzle sends unnamed ones. Statements
+ * must not contain literal values, or their number would be unbounded. Drizzle's templates never contain any.
  */
 function preparing<T extends postgres.Sql>(client: T): T {
   const unsafe = client.unsafe.bind(client);
