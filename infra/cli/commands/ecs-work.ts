@@ -1,4 +1,4 @@
-/** The verbs of `feitian ecs` that run a workflow and wait for it. */
+/** The `feitian ecs` commands that change a guest (VM or container): each starts a workflow and waits for it. */
 import { type Command, Option } from 'commander';
 import { MIB } from '../../../services/ecs/contract.ts';
 import {
@@ -34,7 +34,7 @@ interface NewOptions extends SizeOptions {
 
 type ForceOptions = VerbOptions & { force?: boolean };
 
-/** `defaults`: whether the help names those of a new machine. */
+/** Adds --cpu, --memory and --disk. With `defaults`, the help shows the default sizes of a new guest. */
 function withSize(command: Verb, defaults = false): Verb {
   const standard = (text: string): string => (defaults ? ` (default: ${text})` : '');
   return command
@@ -55,7 +55,7 @@ const sizeOf = ({ cpu, memory, disk }: SizeOptions) => ({
   diskBytes: disk && Math.ceil(disk / MIB) * MIB,
 });
 
-/** @returns the new machine, or all of a group */
+/** @returns the status of the new guest, or of all guests of the group with --count */
 async function create(
   own: Pick<Create, 'machine' | 'image' | 'from' | 'kind'>,
   options: NewOptions,
@@ -75,7 +75,7 @@ export function registerCreate(ecs: Command): void {
   const command = verb(
     ecs,
     'create <name>',
-    'make a machine, and wait until it accepts a login',
+    'create a VM or container, and wait until it accepts a login',
     'feitian ecs create dev --image debian',
     'feitian ecs create web --image debian --count 3 --cpu 2 --memory 4g --disk 20g --key ~/.ssh/id_ed25519.pub',
   )
@@ -95,21 +95,21 @@ export function registerChanges(ecs: Command): void {
     (name: string, { dir, force }: ForceOptions) =>
       forEachCalled(dir, name, (machine) => runWork(dir, type, stopSchema, { machine, force }));
 
-  verb(ecs, 'start <name>', 'boot a stopped machine, or all of a group', 'feitian ecs start dev').answer(
+  verb(ecs, 'start <name>', 'boot a stopped guest, or all of a group', 'feitian ecs start dev').answer(
     (name: string, { dir }: VerbOptions) => forEachCalled(dir, name, (machine) => runWork(dir, 'ecsStart', plainSchema, { machine })),
     summariesOf,
   );
-  verb(ecs, 'stop <name>', 'shut down a machine, or all of a group; its disk stays', 'feitian ecs stop dev')
+  verb(ecs, 'stop <name>', 'shut down a guest, or all of a group; its disk stays', 'feitian ecs stop dev')
     .option('--force', FORCE)
     .answer(power('ecsStop'), summariesOf);
-  verb(ecs, 'restart <name>', 'shut down a machine and boot it again, or each of a group in turn', 'feitian ecs restart dev')
+  verb(ecs, 'restart <name>', 'shut down a guest and boot it again, or each of a group in turn', 'feitian ecs restart dev')
     .option('--force', FORCE)
     .answer(power('ecsRestart'), summariesOf);
 
   const resize = verb(
     ecs,
     'resize <name>',
-    'change the size of a machine, or of all of a group; a disk grows while it runs',
+    'change the size of a guest, or of all of a group; a disk grows while it runs',
     'feitian ecs resize dev --disk 50g',
     'feitian ecs resize dev --cpu 4 --memory 8g --restart',
   );
@@ -124,7 +124,7 @@ export function registerChanges(ecs: Command): void {
   verb(
     ecs,
     'snapshot <name> [snapshot]',
-    'keep the disk of a machine as it is now, also while it runs. The default name is the time',
+    'take a snapshot of the disk of a guest, also while it runs. The default name is the time',
     'feitian ecs snapshot dev before-upgrade',
   ).answer(
     (machine: string, snapshot: string | undefined, { dir }: VerbOptions) =>
@@ -135,7 +135,7 @@ export function registerChanges(ecs: Command): void {
   const clone = verb(
     ecs,
     'clone <name> <new-name>',
-    'make a machine with a copy of the disk of another, or of its snapshot NAME@SNAPSHOT; the size is the same unless given',
+    'create a guest with a copy of the disk of another, or of its snapshot NAME@SNAPSHOT; the size is the same unless given',
     'feitian ecs clone dev test',
     'feitian ecs clone dev@before-upgrade dev-old',
   );
@@ -162,7 +162,7 @@ export function registerChanges(ecs: Command): void {
   verb(
     ecs,
     'export <name> <file>',
-    'write the disk of a machine, or its snapshot NAME@SNAPSHOT, to a local file: qcow2 if its name ends so, else raw',
+    'write the disk of a guest, or its snapshot NAME@SNAPSHOT, to a local file: qcow2 if its name ends so, else raw',
     'feitian ecs export dev dev.qcow2',
   ).run(
     onCluster,
@@ -174,7 +174,7 @@ export function registerChanges(ecs: Command): void {
   verb(
     ecs,
     'remove <name>',
-    'shut down and remove a machine, or all of a group, or remove the snapshot NAME@SNAPSHOT; disks go to the trash',
+    'shut down and remove a guest, or all of a group, or remove the snapshot NAME@SNAPSHOT; disks go to the trash',
     'feitian ecs remove dev',
     'feitian ecs remove dev@before-upgrade',
   )

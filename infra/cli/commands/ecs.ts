@@ -20,12 +20,12 @@ import { registerQuota } from './ecs-quota.ts';
 import { registerRules } from './ecs-rules.ts';
 import { registerChanges, registerCreate } from './ecs-work.ts';
 
-/** `feitian ecs …`: machines. */
+/** `feitian ecs …`: manages guests, that is VMs and system containers. */
 export function register(program: Command): void {
-  const ecs = program.command('ecs').description('virtual machines and system containers, with disks that survive their node');
+  const ecs = program.command('ecs').description('guests: virtual machines and system containers, with disks that survive their node');
   registerCreate(ecs);
 
-  verb(ecs, 'ls', 'list the machines, and what is wrong with them', 'feitian ecs ls').run(
+  verb(ecs, 'ls', 'list the guests, and what is wrong with them', 'feitian ecs ls').run(
     onCluster,
     (member: Membership, { dir }: VerbOptions) => allStatuses(member, dir),
     listText,
@@ -34,7 +34,7 @@ export function register(program: Command): void {
   verb(
     ecs,
     'status <name>',
-    'show a machine with its rules and snapshots, and what is wrong; exit code 1 if anything is',
+    'show a guest with its rules and snapshots, and what is wrong; exit code 1 if anything is',
     'feitian ecs status dev',
   ).run(
     onCluster,
@@ -50,7 +50,7 @@ export function register(program: Command): void {
   verb(
     ecs,
     'ssh <name> [command...]',
-    'log in to a machine as root, or run a command there; after "--", options go to ssh or the command',
+    'log in to a guest as root, or run a command there; after "--", options go to ssh or the command',
     'feitian ecs ssh dev',
     'feitian ecs ssh dev -- df -h /',
     'feitian ecs ssh dev -- -L 8080:localhost:80',
@@ -61,7 +61,7 @@ export function register(program: Command): void {
   verb(
     ecs,
     'console <name>',
-    'connect to the text console of a machine, which works without its network; Ctrl-] leaves',
+    'connect to the text console of a guest, which works without its network; Ctrl-] leaves',
     'feitian ecs console dev',
     'feitian ecs console dev --vnc 5901',
   )
@@ -80,13 +80,13 @@ export function register(program: Command): void {
       await untilInterrupted((signal) => serveScreen(member, name, vnc === true ? 0 : vnc, signal, onReady));
     });
 
-  verb(ecs, 'logs <name>', "print the end of a machine's console (lines with |) and of its keeper's log", 'feitian ecs logs dev -f')
+  verb(ecs, 'logs <name>', "print the end of a guest's console (lines with |) and of its keeper's log", 'feitian ecs logs dev -f')
     .option('-f, --follow', 'go on with what they write from now on')
     .option('-n, --lines <number>', 'how many lines', wholeNumber, 50)
     .run(onCluster, async (member: Membership, name: string, options: VerbOptions & { follow?: boolean; lines: number }) => {
       const { follow = false, lines, json } = options;
       const application = applicationOf(name);
-      // A machine that could not be made has left its logs.
+      // A guest whose creation failed has no record but still has logs. Only fail for an unknown name if there are none.
       if ((await leftLogs(member, application).catch(() => [])).length === 0) await new Machines(member.nuwa).get(name);
       const show = (line: string): void => print(json ? JSON.stringify(line) : shownLines(line));
       await untilInterrupted((signal) => printLogs(member, { application }, { lines, follow, signal, print: show }));

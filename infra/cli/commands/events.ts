@@ -24,7 +24,7 @@ interface EventsOptions extends VerbOptions, SmtpOptions {
 
 const REASON_LENGTH_MAX = 100;
 
-/** `feitian events`: past and current alerts of the cluster, and who is told of them. */
+/** `feitian events`: lists past and current alerts, approves remedies, and sets who is notified of alerts. */
 export function register(program: Command): void {
   const events = verb(
     program,
@@ -56,7 +56,7 @@ const approve = answer(
       const found = await handle.describe().catch((error: Error) => {
         if (error.name !== 'WorkflowNotFoundError') throw error;
       });
-      // Rollouts have the same update.
+      // Check the workflow type, because rollouts also accept an `approve` update.
       if (found?.type !== REMEDY_WORKFLOW_TYPE || found.status.name !== 'RUNNING')
         throw new Error(`no remedy ${workflowId} waits; see: feitian events`);
       await handle.executeUpdate('approve');
@@ -77,7 +77,7 @@ async function list({
   return await inCluster(dir, async (member) => {
     const shennong = shennongOf(member);
     const { jobs } = await shennong.jobTroubles({ sinceMs: 0, limit }).catch((error) => {
-      // The cluster has an older version.
+      // An older cluster does not have this method.
       if (hasCode(error, 'Unimplemented')) return { jobs: [] };
       throw error;
     });

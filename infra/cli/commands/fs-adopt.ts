@@ -67,11 +67,11 @@ async function wantedFiles(patterns: readonly string[], { cluster }: Membership)
   return { isWanted: (file) => matches(pathOf(file)) };
 }
 
-/** A chunk without a file name is shown by its id. */
+/** The path to show for a lost file. A chunk that does not record its file's name is shown by its id. */
 const pathOf = ({ path, isPathCut, chunks }: StrayFile): string =>
   path === undefined ? `/chunks/${chunks[0]!.chunk}` : isPathCut ? `/${path.replace(/^\/+/, '')}` : path;
 
-/** @returns false: listing never fails on a single file. */
+/** Lists the lost files. @returns whether any file failed, which is always false for a listing */
 async function list({ kuafu, cluster }: Membership, wanted: Wanted, { json }: VerbOptions): Promise<boolean> {
   const { findLostFiles } = await import('../../../services/pangu/client.ts');
   const columns = [right('size'), right('there'), 'made', 'quarantine', 'nodes', 'file'];
@@ -133,21 +133,21 @@ async function adopt({ kuafu, cluster }: Membership, wanted: Wanted, into: strin
 /** Reports chunk files and nodes that were skipped. */
 class SkippedNotes {
   nodes = 0;
-  #told = 0;
-  #untold = 0;
+  #shown = 0;
+  #omitted = 0;
 
   readonly add = ({ node, chunk, reason }: Skipped): void => {
     if (chunk === undefined) this.nodes++;
-    if (chunk !== undefined && this.#told >= SKIPPED_TOLD_MAX) {
-      this.#untold++;
+    if (chunk !== undefined && this.#shown >= SKIPPED_TOLD_MAX) {
+      this.#omitted++;
       return;
     }
-    this.#told++;
+    this.#shown++;
     complain(chunk === undefined ? `skipped ${node}: ${reason}` : `skipped chunk ${chunk} on ${node}: ${reason}`);
   };
 
   tell(): void {
-    if (this.#untold > 0) complain(`${quantity(this.#untold, 'more chunk file was', 'more chunk files were')} skipped`);
+    if (this.#omitted > 0) complain(`${quantity(this.#omitted, 'more chunk file was', 'more chunk files were')} skipped`);
   }
 }
 

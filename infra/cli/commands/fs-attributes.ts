@@ -11,7 +11,7 @@ import { type VerbOptions, verb } from '../ui/verb.ts';
 
 const OWNER_BYTES_MAX = 255;
 
-/** `feitian fs chown` and `feitian fs attr`: owner and extended attributes. */
+/** `feitian fs chown` and `attr`: owners and extended attributes. */
 export function registerAttributes(fs: Command): void {
   verb(fs, 'chown <owner> <paths...>', 'change the owner of files and directories', 'feitian fs chown -R user/alice /home/alice')
     .option('-R, --recursive', 'also everything below directories')

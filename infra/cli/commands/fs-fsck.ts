@@ -86,7 +86,7 @@ interface LedgerOptions extends VerbOptions {
 
 type LedgerFilter = Omit<Parameters<ReturnType<typeof panguMasterOf>['ledger']>[0], 'limit' | 'before'>;
 
-/** Reads page by page, newest first. */
+/** Reads up to `limit` ledger entries, newest first, one page at a time. */
 async function newestEntries(member: Membership, wanted: LedgerFilter, limit: number): Promise<LedgerEntry[]> {
   const found: LedgerEntry[] = [];
   for (let more = true; more && found.length < limit; ) {

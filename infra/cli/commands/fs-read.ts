@@ -84,7 +84,7 @@ async function tail(path: string, { dir, json, lines, bytes, follow }: TailOptio
 /** Prints entries as they arrive, so that a directory with a million entries is never held in memory. */
 async function list(pangu: PanguClient, paths: readonly string[], { json, long }: { json?: boolean; long?: boolean }): Promise<void> {
   const found = (await Promise.all(paths.map((path) => expand(pangu, path)))).flat();
-  // As `ls` does: first the files that were named, then directories, each with a heading when there are several.
+  // Same order as Unix `ls`: first the named files, then the directories, each with a heading if there are several.
   const files = found.filter(({ type }) => type === 'file');
   const directories = found.filter(({ type }) => type === 'directory');
   if (json) {

@@ -11,7 +11,7 @@ import { type VerbOptions, verb } from '../ui/verb.ts';
 
 const WORK = 'a balance, drain, repair, expand, shrink, backup or work on a bucket or table';
 
-/** `feitian fs watch`, `pause`, `resume`, `rate` and `cancel`, for all long work. */
+/** `feitian fs watch`, `pause`, `resume`, `rate` and `cancel`: control any long-running maintenance workflow. */
 export function registerSteering(fs: Command): void {
   verb(fs, 'watch <id>', `show the progress of ${WORK} until it has ended`, 'feitian fs watch pangu-repair').run(
     onTemporal,
@@ -61,7 +61,7 @@ interface Found {
   handle: WorkflowHandle;
   type: string;
   kind: LongWorkKind;
-  /** Such as `completed`; undefined while it runs. */
+  /** Final status, such as `completed`. Undefined while the workflow runs. */
   ended?: string;
 }
 
@@ -94,7 +94,7 @@ async function findRunning(client: Client, id: string): Promise<Found> {
   throw new Error(`${id} has already ended (${ended}); ${next}`);
 }
 
-/** From then on, a shrink is always completed. */
+/** Whether a node has started to leave the cluster. From then on, the shrink cannot be cancelled. */
 async function isLeaving(handle: WorkflowHandle): Promise<boolean> {
   const { nodes } = await handle.query<NodesProgress>('progress');
   return Object.values(nodes).some(({ state }) => state === 'leaving' || state === 'removing' || state === 'done');

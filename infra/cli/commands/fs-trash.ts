@@ -101,14 +101,14 @@ async function list(pangu: PanguClient, user: string | undefined): Promise<Remov
       const times = bucketTimes(posix.basename(path));
       if (!times) continue;
       const { files, logicalBytes } = await pangu.usage(path);
-      // Directories stay there when their files are restored.
+      // Skip empty entries: directories stay in the trash after their files are restored.
       if (files > 0) found.push({ user: name, ...times, files, bytes: logicalBytes, path });
     }
   }
   return found;
 }
 
-/** Subdirectories. None when the directory does not exist or is a file by now. */
+/** Yields the subdirectories. Yields nothing if the directory does not exist or has been replaced by a file. */
 async function* entries(pangu: PanguClient, directory: string): AsyncGenerator<string> {
   try {
     for await (const { path, type } of pangu.readdir(directory)) if (type === 'directory') yield path;
@@ -117,7 +117,7 @@ async function* entries(pangu: PanguClient, directory: string): AsyncGenerator<s
   }
 }
 
-/** A path as `trash ls` prints it. */
+/** Whether the path is a `<user>/<time>` directory of the trash, as `trash ls` prints it. */
 function isTimeInTrash(path: string): boolean {
   const { names } = parsePath(path);
   return isInTrash(names) && names.length === 3 && bucketTimes(names[2]!) !== undefined;

@@ -10,7 +10,7 @@ import { type VerbOptions, verb } from '../ui/verb.ts';
 
 /** Limits how long a stopped worker delays the command. */
 const QUERY_TIMEOUT_MS = 3_000;
-/** Cancelling a drain waits for the copies in progress. After this time, print what we wait for. */
+/** Cancelling a drain waits for the copies in progress. After this delay, tell the user what the command waits for. */
 const PATIENCE_MS = 2_000;
 
 const WHEN = `

@@ -68,7 +68,7 @@ export function register(program: Command): void {
     groupTable,
   );
 
-  verb(fuxi, 'why <job>', 'say what a job waits for, who has it, and its place in line', 'feitian fuxi why wordcount-1a2b3c').run(
+  verb(fuxi, 'why <job>', 'say what a job waits for, who has it, and its position in the queue', 'feitian fuxi why wordcount-1a2b3c').run(
     onFuxi,
     async (master, workflowId: string, { dir }: VerbOptions) => withExpectedWaits(dir, (await master.explain({ workflowId })).requests),
     (requests, workflowId) =>

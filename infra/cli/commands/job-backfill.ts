@@ -50,7 +50,7 @@ export async function startBackfill(
   dates: string[],
   atOnce: number,
 ): Promise<WorkflowHandleWithFirstExecutionRunId> {
-  // Two at the same time would keep neither the order nor the limit.
+  // One id per schedule: two concurrent backfills would break both the order and the concurrency limit.
   const id = `backfill-${name}`;
   const handle = await startWorkflow(client, FUXI_BACKFILL, id, { job, dates, atOnce }, { memo: described.action.memo ?? {} }).catch(
     (error: Error) => {

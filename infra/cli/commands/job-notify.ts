@@ -15,7 +15,7 @@ interface NotifyOptions extends VerbOptions, SmtpOptions {
   group: string;
 }
 
-/** Long enough for a mail server that does not answer. */
+/** Timeout for sending the test messages. Long enough to outlast a mail server that does not answer. */
 const TEST_MS_MAX = 90_000;
 
 export function registerNotify(job: Command): void {
@@ -28,7 +28,7 @@ export function registerNotify(job: Command): void {
       'feitian job notify slack:https://hooks.slack.com/services/T0/B0/key --group research',
     ),
   )
-    .option('--group <group>', 'for this quota group and those below it; "default" also stands in for groups with nobody', 'default')
+    .option('--group <group>', 'for this quota group and those below it; "default" also covers groups without recipients', 'default')
     .run(
       onCluster,
       async (member, addresses: string[], options: NotifyOptions) => {

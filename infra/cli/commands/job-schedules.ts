@@ -39,7 +39,7 @@ interface ScheduleOptions extends VerbOptions, ValueOptions {
   catchUp?: string;
 }
 
-/** How long to wait for Temporal to start a run, and for Shennong to say who is told. */
+/** How long to wait for Temporal to start a run, and for Shennong to list the notification recipients. */
 const PATIENCE_MS = 5_000;
 
 /** `feitian job schedule`, `apply` and `schedules …`. */
@@ -52,7 +52,7 @@ export function registerSchedules(job: Command): void {
       'feitian job schedule report.yaml "15 2 * * *" --timezone Europe/Berlin',
     ),
   )
-    .option('--timezone <zone>', 'of the times and of {date} (default: that of the document, or UTC)')
+    .option('--timezone <zone>', 'time zone of the schedule and of {date} (default: that of the document, or UTC)')
     .addOption(new Option('--overlap <rule>', 'what a run does while the one before has not ended (default: wait)').choices(OVERLAPS))
     .option('--catch-up <time>', 'how late a run may start that was missed (default: 7d)')
     .answer((file: string, cron: string | undefined, options: ScheduleOptions) => {
@@ -144,7 +144,7 @@ async function apply(file: string, options: ScheduleOptions, withTimes: Completi
     const before = await findSchedule(client, name);
     if (before) await assertMaySteer(cluster, `the schedule of ${name}`, before.document);
     const { leftOut = [], repeated, kept = [] } = before ? await planChange(client, before, sent.document) : {};
-    // Afterwards, Temporal can't tell the old times any more.
+    // Report skipped runs before the change, because Temporal cannot list the times of the old schedule afterwards.
     if (before?.described.state.paused) await tellLeftOut(client, before);
     const memo = { source: sent.source, ...(kept.length > 0 ? { leftOut: kept } : {}) };
     await applySchedule(client, await withUser(sent.document, cluster, false), memo);
@@ -172,7 +172,7 @@ async function warnIfNobodyIsTold(dir: string, { name, quotaGroup = 'default' }:
   process.stderr.write(asTyped(`feitian: nobody is told if ${name} fails; see: feitian job notify --help\n`));
 }
 
-/** The runs that a pause has left out. */
+/** Reports the runs that were skipped during a pause, and the command that backfills them. */
 async function tellLeftOut(client: Client, schedule: JobSchedule): Promise<void> {
   const { name, document } = schedule;
   const timetable = timetableOf(document);
@@ -191,7 +191,7 @@ async function list(client: Client): Promise<ShownSchedule[]> {
   return Promise.all(shown);
 }
 
-/** The schedule starts the run, so its rule for overlaps holds. */
+/** Triggers a run through the schedule, so that its overlap policy applies. */
 async function runNow(at: Temporal, name: string): Promise<WorkflowHandleWithFirstExecutionRunId> {
   const { info, policies } = (await runnableSchedule(at, name)).described;
   const [running] = info.runningActions;

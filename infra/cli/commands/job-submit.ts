@@ -22,7 +22,7 @@ interface SubmitOptions extends StartOptions {
 const withWaiting = (command: Verb): Verb =>
   command.option('--wait', 'until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show how it goes');
 
-/** Of `retry` and `run-again`. @param standard which programs run without `--program` */
+/** Adds the options shared by `retry` and `run-again`. @param defaultText help text for the default of `--program` */
 function withAgainOptions(command: Verb, standard: string): Verb {
   const about = `the programs that are beside the document now, or those that were sent (default: ${standard})`;
   return withWaiting(command.addOption(new Option('--program <which>', about).choices(['new', 'old'])).option('--sign', 'as with submit'));
@@ -44,7 +44,7 @@ export function registerSubmit(job: Command): void {
       'say who submits it, for a cluster that asks: FEITIAN_IDENTITY, or else the administrator (default: where cluster.json says so)',
     );
   withWaiting(withSetOption(submitting)).answer(async (file: string, options: SubmitOptions & ValueOptions) => {
-    // The date is part of what is signed.
+    // Fill in the date here, because the signature must cover it.
     const sent = await sendJob(file, options.dir, (document) => withDate(withValues(document, options), Date.now()) as Fields);
     if (hasUnfilledDate(sent.document))
       process.stderr.write(
@@ -80,7 +80,7 @@ async function submit({ document, source }: SentJob, options: SubmitOptions): Pr
   const id = options.id ?? newJobId(document);
   const start = async (client: Client, cluster: ClusterInfo): Promise<WorkflowHandleWithFirstExecutionRunId> => {
     const isSigned = Boolean(options.sign || cluster.requireSubmitter);
-    // A retry must have the same job, and so must a signature that the document has already.
+    // Don't add the user to a retry or to an already signed document: both need the job unchanged.
     const own = document.retryOf || document.submitter ? document : await withUser(document, cluster, isSigned);
     const sent = isSigned ? await signJob(own, id, cluster) : own;
     const more = { staticSummary: document.name as string, ...(source ? { memo: { source } } : {}) };
@@ -96,5 +96,5 @@ async function submit({ document, source }: SentJob, options: SubmitOptions): Pr
   await startAndFollow(options, start, { ...followJob, hasEndedEarly });
 }
 
-/** Only then the plan says something that people should know. */
+/** Whether a task runs SQL. Only the plan of such a job has notes that are worth printing. */
 const hasQuery = ({ tasks }: Fields): boolean => Object.values(tasks as Record<string, { run: object }>).some(({ run }) => 'sql' in run);

@@ -28,10 +28,10 @@ import { registerSchedules } from './job-schedules.ts';
 import { registerSteering } from './job-steering.ts';
 import { registerSubmit } from './job-submit.ts';
 
-/** Of `status --check`. 1 means that the command itself has failed. */
+/** Exit codes of `status --check`. Code 1 is taken: it means that the command itself failed. */
 const EXIT_FAILED = 3;
 const EXIT_RUNNING = 4;
-/** A page without the reasons is worth little, so wait longer for them than for a status. */
+/** Timeout of the `why` query for a trace. Longer than for a status, because a trace without reasons is of little use. */
 const PATIENCE_MS = 15_000;
 
 /** `feitian job …`: a plain Temporal client; whatever it does, any Temporal client can do. */

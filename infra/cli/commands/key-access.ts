@@ -1,4 +1,4 @@
-/** Verbs for the keys of clients outside the cluster, which all have the same form. */
+/** The `list` and `revoke` subcommands that `key s3` and `key sql` share. */
 import type { Command } from 'commander';
 import type { AccessKey } from '../../../services/oss/contract.ts';
 import { formatCapability } from '../../../services/zhongkui/client.ts';
@@ -7,10 +7,10 @@ import { renderTable } from '../ui/table.ts';
 import { formatTime } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
-/** Clients of S3 and DynamoDB can use nothing else. */
+/** Whether the key has rights only on OSS and OTS, which is all that S3 and DynamoDB clients can use. */
 export const isForAwsClients = ({ capabilities }: AccessKey): boolean => capabilities.every(({ resource }) => /^(oss|ots):/.test(resource));
 
-/** @param group such as `feitian key s3`. @param isShown whether a key belongs to this group */
+/** @param group the parent command, such as `feitian key s3`. @param isShown whether a key belongs to that command */
 export function registerList(parent: Command, group: string, things: string, isShown: (key: AccessKey) => boolean): void {
   verb(parent, 'list', `list the ${things} that you may manage, and their rights`, `${group} list`, `${group} list --all`)
     .option('--all', 'also those that were revoked')
@@ -22,7 +22,7 @@ export function registerList(parent: Command, group: string, things: string, isS
     );
 }
 
-/** @param thing what ends, with its article */
+/** @param thing what is revoked, with its article, for the help text: "an access key" */
 export function registerRevoke(parent: Command, group: string, thing: string): void {
   const about = `end ${thing}; takes effect everywhere within 5 seconds`;
   verb(parent, 'revoke <accessKeyId>', about, `${group} revoke FTABCDEFGHIJKLMNOPQR`).run(

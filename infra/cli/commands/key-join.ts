@@ -20,19 +20,19 @@ import { readTextInput } from '../ui/read-input.ts';
 import { formatMs } from '../ui/units.ts';
 import { makingVerb, type VerbOptions, verb } from '../ui/verb.ts';
 
-/** How a machine joins the cluster: a token is made on the machine that has the certificate authority, and used once on the new machine. */
+/** `feitian key join-token` and `join`: a one-time token is created on the host with the certificate authority, and redeemed on the new host. */
 export function registerJoin(key: Command): void {
   verb(
     key,
     'join-token',
-    'make a token with which one new machine can join, once; run it on the machine that has the certificate authority',
+    'make a token with which one new host can join, once; run it on the host that has the certificate authority',
     'feitian key join-token --machine node-7 --address 10.77.0.7',
     'feitian key join-token --ttl 10m --json',
   )
-    .option('--machine <name>', 'only this machine can use the token; required when a known machine joins again (default: any new machine)')
+    .option('--machine <name>', 'only this host can use the token; required when a known host joins again (default: any new host)')
     .option(
       '--address <ip>',
-      'the addresses that the machine may have; repeat the option for several (default: any that no other machine has)',
+      'the addresses that the host may have; repeat the option for several (default: any that no other host has)',
       collect,
     )
     .addOption(durationOption('--ttl <time>', 'validity period, at most 24h', '1h'))
@@ -42,7 +42,7 @@ export function registerJoin(key: Command): void {
   makingVerb(
     key,
     'join',
-    'join this machine to the cluster: it gets a key, a certificate and the certificates of the authority',
+    'join this host to the cluster: it gets a key, a certificate and the certificates of the authority',
     'feitian key join --server tls://10.77.0.1:20700 --machine node-7 --address 10.77.0.7 < token',
     'FEITIAN_JOIN_TOKEN=… feitian key join --server tls://10.77.0.1:20700 --machine node-7 --out /etc/feitian',
     'feitian key join --authority /var/lib/feitian/zhongkui --machine m0 --address 10.77.0.1 --out /etc/feitian',
@@ -50,13 +50,13 @@ export function registerJoin(key: Command): void {
     .option('--server <address>', 'address of role zhongkui, tls://host:port; use tcp:// for a cluster without TLS')
     .option(
       '--authority <directory>',
-      'on the machine that has the authority, instead of --server: its directory; a new authority is made if it is empty',
+      'on the host that has the authority, instead of --server: its directory; a new authority is made if it is empty',
     )
     .option('--cluster <name>', 'cluster name for a new authority', 'local')
-    .requiredOption('--machine <name>', 'name of this machine: lower-case letters, digits and dashes')
+    .requiredOption('--machine <name>', 'name of this host: lower-case letters, digits and dashes')
     .option(
       '--address <ip>',
-      'address at which others reach this machine; repeat the option for several; 127.0.0.1 and ::1 are always included',
+      'address at which others reach this host; repeat the option for several; 127.0.0.1 and ::1 are always included',
       collect,
     )
     .option('--token-file <file>', 'file with the token (default: FEITIAN_JOIN_TOKEN, or standard input)')
@@ -64,8 +64,8 @@ export function registerJoin(key: Command): void {
     .addHelpText(
       'after',
       `
-The token is not sent over the network, and it identifies the certificate of the authority, so the network between the machines need not
-be trusted. After an interruption, run the same command again on this machine, with the same token and --out. With --authority no token
+The token is not sent over the network, and it identifies the certificate of the authority, so the network between the hosts need not
+be trusted. After an interruption, run the same command again on this host, with the same token and --out. With --authority no token
 is needed, and running it again changes nothing until the last hours of the certificate.`,
     )
     .answer(joinCluster);
@@ -91,7 +91,7 @@ async function makeToken({ dir, json, machine, address, ttl, authority: given }:
   // Only the token goes to standard output, so that it can be piped.
   print(made.token);
   const server = (given === undefined ? await zhongkuiOf(dir) : undefined) ?? 'tls://<host of role zhongkui>:<port>';
-  process.stderr.write(`for ${machine ?? 'one new machine'}, valid once, within ${formatMs(ttl)}; it is not shown again. On the machine, run:
+  process.stderr.write(`for ${machine ?? 'one new host'}, valid once, within ${formatMs(ttl)}; it is not shown again. On the host, run:
   feitian key join --server ${server} --machine ${machine ?? '<name>'}${(address ?? ['<ip>']).map((each) => ` --address ${each}`).join('')}\n`);
 }
 
@@ -102,7 +102,7 @@ async function zhongkuiOf(dir: string): Promise<string | undefined> {
     const { processes } = await (await attachCluster(dir)).status();
     return processes.find(({ role }) => role === 'zhongkui')?.address;
   } catch {
-    return undefined; // no local cluster answers, so the person knows the address of the role
+    return undefined; // no local cluster answers, so the user must fill in the address
   }
 }
 
@@ -133,14 +133,14 @@ async function joinCluster({ dir, json, server, authority, machine, address = []
   );
 }
 
-/** The token pins the certificate of the authority; nothing else is known about it here. */
+/** Joins through a remote zhongkui server. The token pins the CA certificate, which is this host's only basis for trust. */
 async function joinThrough(given: string, options: Omit<JoinOptions, 'ask'>): Promise<MachineCertificate> {
   const server = asAddress(given, 'tls');
   const token = parseJoinToken(options.token.trim());
   const { createKuafuClient } = await import('../../../services/kuafu/client.ts');
   const kuafu = createKuafuClient({ log: silentLogger, ...(token ? { tls: pinnedTls(token, Date.now) } : {}) });
   try {
-    // Find out that the server is unreachable before making a key. An invalid token is reported by joinMachine.
+    // Check that the server is reachable before generating a key. The join call reports an invalid token.
     if (token) await kuafu.service(reflectionService, server).health({});
     return await joinMachine({ ...options, ask: kuafu.service(joinService, server) });
   } finally {
@@ -148,7 +148,7 @@ async function joinThrough(given: string, options: Omit<JoinOptions, 'ask'>): Pr
   }
 }
 
-/** Not taken from an argument, because all users of the machine can read the arguments of a process. */
+/** The token is never a command-line argument, because every user of the host can read those. */
 async function readToken(file: string | undefined): Promise<string> {
   if (file !== undefined) return await readTextInput(file);
   if (process.env.FEITIAN_JOIN_TOKEN) return process.env.FEITIAN_JOIN_TOKEN;

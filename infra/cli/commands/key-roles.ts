@@ -11,7 +11,7 @@ export function registerRoles(key: Command): void {
   makingVerb(
     key,
     'roles',
-    'make the keys of all processes of a deployment, on the machine with the issuer key; run again, it renews keys that are past half of their lifetime',
+    'make the keys of all processes of a deployment, on the host with the issuer key; run again, it renews keys that are past half of their lifetime',
     'feitian key roles --nodes m1,m2 --nuwa-servers nuwa-1,nuwa-2,nuwa-3',
     'feitian key roles --nodes m1 --process services=pangu-master,fuxi-master,dayu-master,worker,shennong --out keys-to-hand-out',
   )
@@ -50,7 +50,7 @@ async function roles({ dir, json, nodes, nuwaServers, process: together, out, cl
   print(renderTable(['name', 'roles', 'FEITIAN_IDENTITY'], rows));
   if (made.madeAnew.length > 0) print(`\nnew keys, because the old ones were revoked: ${made.madeAnew.join(', ')}`);
   print(`\nFEITIAN_TRUST, for all processes: ${made.trustFile}\nkey of the administrator, only for you: ${made.adminFile}`);
-  print(`keep ${join(keys, 'issuer.pem')} on this machine: whoever has it can grant all rights`);
+  print(`keep ${join(keys, 'issuer.pem')} on this host: whoever has it can grant all rights`);
 }
 
 function together(text: string, before: Record<string, string[]>): Record<string, string[]> {

@@ -54,7 +54,7 @@ export function registerS3(key: Command): void {
   registerRevoke(s3, 'feitian key s3', 'an access key');
 }
 
-/** A right on tables names one table, or all. */
+/** Syntax of a right on buckets or tables. A right on tables names either one table or all of them. */
 const RIGHT = /^(oss:\/\/[^/]+\/.*|ots:\/\/[^/]+\/([\w.-]{3,255}\/?)?):(read|write|admin)(,(read|write|admin))*$/s;
 
 function rightsOf(texts: readonly string[]): Rights {
@@ -63,7 +63,7 @@ function rightsOf(texts: readonly string[]): Rights {
       throw new UsageError(
         `${text} is not a right such as oss://local/photos:read,write or ots://local/carts:read,write; the operations are read, write and admin`,
       );
-    // People also write `photos/2026/` for what is below it.
+    // Accept a trailing slash, as in `photos/2026/`, and drop it.
     return parseCapability(text.replace(/^(\w+:\/\/[^/]+\/.*[^/])\/(?=:[a-z,]+$)/s, '$1')) as Rights[number];
   });
 }

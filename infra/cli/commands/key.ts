@@ -46,8 +46,8 @@ const DAY_MS = 86_400_000;
 const OVERLAP_MS = 3_600_000;
 
 /**
- * `feitian key …`: keys, and what they may do. Keys are files in `<dir>/keys`. Only `revoke`, and `rotate` when it ends the old key, contact the
- * cluster.
+ * `feitian key …`: manages keys and their rights. Keys are files in `<dir>/keys`. Only `revoke`, and `rotate` when it revokes the old key, contact
+ * the cluster.
  */
 export function register(program: Command): void {
   const key = program.command('key').description('keys of users and services, and their rights');
@@ -87,7 +87,7 @@ export function register(program: Command): void {
     .option('--name <name>', 'name of the holder: user/<name>, or with --as the name of that identity plus a suffix')
     .option(
       '--out <file>',
-      'write the token to this file, when the key of the holder is on another machine; - is standard output, the default for a public key',
+      'write the token to this file, when the key of the holder is on another host; - is standard output, the default for a public key',
     )
     .option(...FORCE_OPTION)
     .answer(grant, ({ id, name, capabilities: given, expiresAtMs, file, hint }) => {
@@ -98,7 +98,7 @@ export function register(program: Command): void {
   verb(
     key,
     'take <who> <token>',
-    'add a token that was granted on another machine to a key file; - is standard input',
+    'add a token that was granted on another host to a key file; - is standard input',
     'feitian key take bob for-bob.token',
   ).answer(take, ({ file, name, expiresAtMs }) => `${file} is ${name} until ${formatTime(expiresAtMs)}`);
 
@@ -179,7 +179,7 @@ async function grant(who: string, texts: string[], options: GrantOptions) {
   return await inKeys(directoryOf(keys, who), () => grantInTurn(keys, who, capabilities, options));
 }
 
-/** @returns nothing when the token itself went to standard output */
+/** Runs while the key directory is locked. @returns undefined if the token itself was written to stdout */
 async function grantInTurn(keys: KeyDirectory, who: string, capabilities: Capability[], options: GrantOptions) {
   const { holder, file, name: own } = await holderOf(keys, who);
   const out = options.out ?? (file ? undefined : '-');

@@ -38,7 +38,7 @@ export function register(program: Command): void {
 async function printLogs(given: readonly string[], { dir, json, job, since, follow }: Options, signal: AbortSignal): Promise<void> {
   const { logs } = layoutOf(dir);
   if (isWrittenByHand(dir))
-    throw new Error("the logs of this cluster are on its machines; under systemd, on each one: journalctl -u 'feitian-*' --since -10m");
+    throw new Error("the logs of this cluster are on its hosts; under systemd, on each one: journalctl -u 'feitian-*' --since -10m");
   if (!existsSync(logs)) throw new Error(`there is no cluster in ${dir}`);
   const sinceMs = since === undefined && job !== undefined ? 0 : momentOf(since ?? '10m');
   const isNamed = (process: string, name: string): boolean => `-${process}-`.includes(`-${name}-`);
@@ -49,7 +49,7 @@ async function printLogs(given: readonly string[], { dir, json, job, since, foll
     (name) => !withSharedLog(name).some((each) => names.includes(each) && all.some((process) => isNamed(process, each))),
   );
   if (unknown !== undefined) throw new UsageError(`there is no log of ${unknown}; there are ${all.join(', ')}`);
-  // The id must not be a part of a longer one. The workflows of a job's tasks add a slash.
+  // Match the job id only as a whole word. A slash may follow it, as in the workflow ids of the job's tasks.
   const ofJob = job === undefined ? undefined : new RegExp(`(?<![\\w.-])${job.replaceAll(/[^\w]/g, '\\$&')}(?![\\w-]|\\.\\w)`);
   let count = 0;
   do {
@@ -65,7 +65,7 @@ async function printLogs(given: readonly string[], { dir, json, job, since, foll
     say(`no line${job === undefined ? '' : ` names ${job}`}${sinceMs > 0 ? ` since ${formatTime(sinceMs)}` : ''}`);
 }
 
-/** With `--together`, a role writes to the log of its process. */
+/** The logs that may hold a role's lines. With `--together`, a role writes to the log of the process that it shares. */
 const withSharedLog = (name: string): string[] =>
   isRoleName(name) && name !== 'nuwa' && name !== 'zhongkui' ? [name, roleOf(name).needs.node ? 'node' : 'masters'] : [name];
 
@@ -86,6 +86,6 @@ function describe({ process, atMs, text }: LogLine): string {
     );
     return [head, LEVELS[level], msg, ...shown].join(' ');
   } catch {
-    return `${head} ${stripVTControlCharacters(text)}`; // not a line of Feitian's own
+    return `${head} ${stripVTControlCharacters(text)}`; // not one of Feitian's JSON log lines
   }
 }

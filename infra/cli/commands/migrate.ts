@@ -4,7 +4,7 @@ import { migrateDatabase } from '../../database.ts';
 import { temporalFromEnvironment } from '../../temporal-config.ts';
 import { action, print, UsageError } from '../ui/action.ts';
 
-/** `feitian migrate`: prepares Postgres and Temporal for a cluster of many machines. `feitian up` does it by itself. */
+/** `feitian migrate`: prepares Postgres and Temporal for a multi-host cluster. `feitian up` does this by itself. */
 export function register(program: Command): void {
   program
     .command('migrate')

@@ -23,7 +23,7 @@ import { renderTable, right } from '../ui/table.ts';
 import { formatBytes, formatCount, quantity } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
-/** Snapshots of the tree, and checks of the servers' data. */
+/** `feitian nuwa snapshot`, `restore` and `check`: backups of the tree, and consistency checks of the servers' data. */
 export function registerBackup(nuwa: Command): void {
   nuwaVerb(
     nuwa,
@@ -143,7 +143,7 @@ async function restore(file: string, { data, id, members, json }: RestoreFlags):
 
 const FILE_COLUMNS = ['file', 'kind', right('size'), { title: 'holds', coloured: true }] as const;
 
-/** The directory of one server, or `.feitian` or its `nuwa` directory for all servers of a local cluster. */
+/** Checks the data directory of one server, or all servers of a local cluster if given `.feitian` or its `nuwa` directory. */
 async function checkDirectory(directory: string, { json }: NuwaOptions): Promise<void> {
   const checked: CheckedFiles[] = [];
   for (const dir of await serverDirectories(resolve(directory))) checked.push(await checkFiles(dir));

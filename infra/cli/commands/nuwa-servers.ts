@@ -9,7 +9,7 @@ import { renderTable } from '../ui/table.ts';
 
 type Members = ServerStatus['members'];
 
-/** The servers of the group: their status, and changes of the membership. */
+/** `feitian nuwa status` and `members`: state and membership changes of the Raft group. */
 export function registerServers(nuwa: Command): void {
   nuwaVerb(
     nuwa,
@@ -80,7 +80,7 @@ When it has caught up (see its lag in feitian nuwa status), give it a vote:
   nuwaVerb(
     members,
     'transfer <id>',
-    'make this server the leader, for example before you stop the machine of the current leader',
+    'make this server the leader, for example before you stop the host of the current leader',
     'feitian nuwa members transfer nuwa-3',
   ).run(
     onServers,
@@ -103,7 +103,7 @@ async function change(
   if (request.id.trim() === '') throw new UsageError('give the name of the server, such as nuwa-4');
   const { members } = await withServers(options, (kuafu, addresses) =>
     atLeader(kuafu, addresses, async (server) => {
-      // A new leader accepts membership changes only after an entry of its term is committed. It answers reads only then too, so wait for a read.
+      // A new leader accepts membership changes only once it has committed an entry of its term. Reads wait for that too, so do a read first.
       await server.get({ path: '/' });
       return await server.changeMembers(request);
     }),

@@ -32,7 +32,7 @@ export function registerWatching(nuwa: Command): void {
     .option('--shared', 'take a shared (read) lock: several can hold it at once, but not together with an exclusive one')
     .addOption(durationOption('--wait <time>', 'give up after this time, such as 30s'))
     .addOption(
-      durationOption('--ttl <time>', 'lease time: others can get the lock this long after this machine stops responding', '10s').argParser(
+      durationOption('--ttl <time>', 'lease time: others can get the lock this long after this host stops responding', '10s').argParser(
         sessionTtl,
       ),
     )
@@ -41,10 +41,10 @@ export function registerWatching(nuwa: Command): void {
       'after',
       `
 The command gets its fencing token in FEITIAN_FENCING_TOKEN: a number that grows each time this lock is granted. Whatever the lock
-protects should reject a token lower than the highest it has seen. When the lock is lost (this machine lost its connection or was
+protects should reject a token lower than the highest it has seen. When the lock is lost (this host lost its connection or was
 suspended, or somebody deleted the lock's node), the command and all its child processes get SIGTERM, and SIGKILL after --grace. The same
 happens on SIGINT, SIGTERM and SIGHUP; the lock is then held until the command has ended. It also happens when "feitian" itself is killed
-with SIGKILL, but then others can get the lock after --ttl, so keep --grace below half of --ttl. When the machine crashes or is
+with SIGKILL, but then others can get the lock after --ttl, so keep --grace below half of --ttl. When the host crashes or is
 suspended, only the fencing token protects you.`,
     )
     .answer(lock);

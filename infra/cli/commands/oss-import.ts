@@ -55,7 +55,7 @@ export function registerImport(oss: Command): void {
 
 const amazonIn = (region: string): string => `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
 
-/** Everybody who reaches Temporal can read the document of a workflow. */
+/** Finds the AWS credentials and has OSS encrypt them, because anyone with access to Temporal can read a workflow's input. */
 async function sealedCredentials(dir: string, region: string): Promise<string | undefined> {
   const { S3Client } = await import('@aws-sdk/client-s3');
   try {

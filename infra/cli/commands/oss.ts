@@ -57,7 +57,7 @@ function registerQuota(quota: Command): void {
   );
 }
 
-/** @returns the bucket. A user who may not see it only gets its new limits. */
+/** @returns the bucket, or only its name and new limits if the user may not list it */
 async function setQuota(oss: Oss, bucket: string, limits: { bytesMax?: number | null; objectsMax?: number | null }) {
   await oss.setQuota({ bucket, ...limits });
   return (await oss.buckets({})).buckets.find(({ name }) => name === bucket) ?? { name: bucket, ...limits };

@@ -53,19 +53,19 @@ export function registerCopies(ots: Command): void {
     .option(...KEY_OPTION)
     .option(...SORT_OPTION)
     .addOption(
-      new Option('--format <format>', 'of the files (default: csv for .csv and .tsv and with the options of CSV, otherwise json)').choices([
-        'json',
-        'csv',
-      ]),
+      new Option(
+        '--format <format>',
+        'format of the files (default: csv for .csv and .tsv and with the options of CSV, otherwise json)',
+      ).choices(['json', 'csv']),
     )
-    .option('--delimiter <character>', 'what separates the cells of CSV (default: found out)')
+    .option('--delimiter <character>', 'what separates the cells of CSV (default: detected)')
     .option('--columns <a,b,…>', 'the names of the columns of CSV, if the first row does not have them')
     .option(...NO_WAIT)
     .answer((source: string, table: string, options: ImportOptions) => copy('import', importRequest(source, table, options), options));
 }
 
 function placeOf(path: string): { bucket: string; key: string } {
-  if (!isObject(path)) throw new UsageError(`${path} is not a place in object storage, such as oss://bucket/prefix`);
+  if (!isObject(path)) throw new UsageError(`${path} is not a location in object storage, such as oss://bucket/prefix`);
   return parseObjectPath(path);
 }
 
@@ -83,7 +83,7 @@ function importRequest(source: string, table: string, { format, delimiter, colum
   };
 }
 
-/** With `--json`, the description is printed also if the work has failed. */
+/** Starts an export or import and follows it. With `--json`, prints its description even if it fails. */
 async function copy(kind: CopyKind, request: object, options: CopyOptions): Promise<void> {
   const { start, describe, answer, arn } = CALLS[kind];
   const call = (action: string, fields: object): Promise<Description> =>

@@ -10,7 +10,7 @@ import { followOtsWork } from '../ui/ots-work.ts';
 import { routerHost } from '../ui/rds/address.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
-/** A switch waits for two databases, and for other switches. */
+/** Timeout for switching OTS to another database, which waits for both databases and for any concurrent switch. */
 const SWITCH_MS_MAX = 120_000;
 
 /** `feitian ots restore` and `feitian ots use`. */
@@ -18,10 +18,10 @@ export function registerDatabase(ots: Command): void {
   verb(
     ots,
     'restore <table> <new-table>',
-    'make a new table as this one was at a moment, from the archive of its database; also if it was deleted since',
+    'make a new table as this one was at a point in time, from the archive of its database; also if it was deleted since',
     'feitian ots restore carts carts-before --to "10 minutes ago"',
   )
-    .requiredOption('--to <time>', `the moment, such as ${MOMENT_EXAMPLES}`)
+    .requiredOption('--to <time>', `the point in time, such as ${MOMENT_EXAMPLES}`)
     .option('--no-wait', 'end when the workflow has started')
     .answer(restore, ({ id, progress }) => progress?.message ?? `workflow ${id}`);
 
@@ -35,7 +35,7 @@ export function registerDatabase(ots: Command): void {
   )
     .option('--database <name>', 'keep them in this database of "feitian rds", in its schema ots')
     .addOption(new Option('--own', "keep them in the cluster's own database, as at first").conflicts('database'))
-    .option('--router <host>', 'where the fronts reach a router (default: as in cluster.json)')
+    .option('--router <host>', 'where the frontends reach a router (default: as in cluster.json)')
     .option('--force', 'switch also if the present database was removed, and go on without its tables')
     .run(onCluster, use, statusText, ({ problems }) => problems.length === 0);
 }
