@@ -1,10 +1,10 @@
 /**
- * The interface between Kuafu and the authorization service (Zhongkui). Kuafu transmits credentials and asks for decisions; it knows nothing
- * about keys and tokens.
+ * The interface between Kuafu and the authorization service (Zhongkui). Kuafu transmits credentials and asks for decisions; it knows nothing about
+ * keys and tokens.
  *
- * A server starts each connection with a new *challenge*. The caller answers it once for each identity that it uses on the connection, with
- * *credentials*: a token with its rights, and a proof for this challenge that it has the key to which the token was issued. From these, the guard
- * creates a *caller*, which the connection keeps, so that each call only needs a lookup in memory.
+ * A server starts each connection with a new *challenge*. The client answers it once for each identity that it uses on the connection, with
+ * *credentials*: a token with its rights, and a proof, bound to this challenge, that it holds the token's key. From these, the guard creates a
+ * *caller*, which the connection caches, so that each call needs only a lookup in memory.
  */
 export interface Challenge {
   /** 32 random bytes, new for each connection. */
@@ -25,14 +25,14 @@ export interface Credentials {
 }
 export const CREDENTIALS_BYTES_MAX = 32 * 1024;
 
-/** The caller's side: the identity of a client. */
+/** The client's side of authentication: presents credentials for a challenge. */
 export interface Identity {
   /** Changes when there are new credentials. Connections then send them before the next call. */
   readonly version: number;
   present(challenge: Challenge): Credentials;
 }
 
-/** The server's side. */
+/** The server's side of authentication: verifies credentials and audits calls. */
 export interface Guard {
   /**
    * Throws FeitianError if the credentials are refused (forged, expired, revoked, wrong holder); with `details.undecided` if this cannot be
@@ -63,9 +63,9 @@ export interface Caller {
    */
   refusal(operation: string, resource: string): string | undefined;
   /**
-   * Counts a call of a caller with limits that `refusal` has allowed, once for all of its resources, right before it runs. Returns undefined if
-   * it may run. `bytes`: size of the request with its attachment. If the call has no resources, `operation` is the scheme of its subsystem, and
-   * any limit for that subsystem with remaining capacity is used.
+   * Charges a call to the caller's rate limits: after `refusal` has allowed it, right before it runs, and once for all its resources. Returns
+   * undefined if the call may run. `bytes` is the size of the request with its attachment. For a call without resources, `operation` is the scheme of
+   * its subsystem, and any limit for that subsystem with remaining capacity is used.
    */
   limit?(operation: string, resources: string | readonly string[], bytes: number): CallLimit | undefined;
   /** Returns the reason if the credentials are no longer valid at all (expired, revoked); calls are then `Unauthenticated`. */

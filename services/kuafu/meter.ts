@@ -2,13 +2,13 @@ import { FeitianError } from '../base/errors.ts';
 import { SECONDS } from '../base/seconds.ts';
 
 /**
- * Counters of Kuafu in this process. A call takes some ten microseconds, so counting it only increments fields of an object that the caller
- * already has. metrics.ts describes the metrics, and report-metrics.ts reads the counters on request. No metrics library is loaded here, because
- * containers and commands make calls too, and start often.
+ * Kuafu's counters in this process. A call takes tens of microseconds, so counting it only increments fields of an object that the caller already
+ * has. metrics.ts describes the metrics, and report-metrics.ts reads the counters on request. No metrics library is loaded here, because containers
+ * and commands make calls too, and start often.
  */
 export type Side = 'client' | 'server';
 
-/** The calls of one method, from one side. */
+/** Counters for the calls of one method, on the client or the server side. */
 export class CallMeter {
   readonly side: Side;
   readonly service: string;
@@ -74,7 +74,7 @@ export class CallMeter {
 
 const BOUNDS_MS = SECONDS.map((seconds) => seconds * 1000);
 
-/** All clients and servers of this process. */
+/** The meters of all clients and servers in this process. */
 export const meters: CallMeter[] = [];
 const byName = new Map<string, CallMeter>();
 
@@ -89,7 +89,7 @@ export function meterOf(side: Side, service: string, method: string): CallMeter 
   return meter;
 }
 
-/** Bytes of frames over TCP, calls under way at servers, open connections, messages of streams that wait to be read. */
+/** Process-wide totals: unread stream bytes, bytes of frames over TCP, calls in flight at servers, and open connections. */
 export const totals = {
   unreadBytes: 0,
   bytesIn: 0,

@@ -3,12 +3,11 @@ import { defineService, KuafuError, streamMethod } from './contract.ts';
 import { wholeOf } from './resource-contract.ts';
 
 /**
- * The protocol between the proxies of two machines: one stream for each channel between a process here and a process there. Messages have no
- * bodies; their attachments are the unchanged bytes of the channel. The first message from the remote side is empty and means that the process
- * there was reached.
+ * The protocol between the proxies of two hosts: one stream for each channel between a local and a remote process. Messages have no bodies; their
+ * attachments are the channel's raw bytes. The first message from the remote side is empty and confirms that the target process was reached.
  *
- * Errors: `PermissionDenied`: the remote proxy does not open this address; `Unavailable` with `details.target`: nothing answers there. Any other
- * error means that the remote proxy cannot help, and the local one connects directly.
+ * Errors: `PermissionDenied`: the remote proxy does not open this address; `Unavailable` with `details.target`: nothing listens at the address. Any
+ * other error means that the remote proxy cannot help, and the local one connects directly.
  */
 export const PROXY_SERVICE = 'kuafu-proxy';
 
@@ -16,7 +15,7 @@ export const kuafuProxyService = defineService(PROXY_SERVICE, {
   errors: KuafuError,
   methods: {
     open: streamMethod({
-      /** `tcp://host:port` or `tls://host:port` of a process on the remote proxy's machine. */
+      /** `tcp://host:port` or `tls://host:port` of a process on the remote proxy's host. */
       request: z.object({ address: z.string().max(300) }),
       response: z.void(),
       up: z.void(),
@@ -26,5 +25,5 @@ export const kuafuProxyService = defineService(PROXY_SERVICE, {
   },
 });
 
-/** The attribute of a proxy's registration with the hosts of its machine, separated by commas. */
+/** Registration attribute that lists the names and IP addresses of a proxy's host, separated by commas. */
 export const HOSTS_ATTRIBUTE = 'hosts';

@@ -1,7 +1,7 @@
 import { FRAME_BYTES_MAX, HEADER_BYTES } from './frame.ts';
 
 /**
- * Finds the ends of frames in a stream of bytes by reading only their lengths. There a proxy can insert a frame of its own, the go-away before it
+ * Finds frame boundaries in a byte stream by reading only the frames' lengths. At a boundary a proxy can insert its own go-away frame before it
  * closes. Reads four bytes of each frame; nothing is stored, copied or decoded.
  */
 const LENGTH_BYTES = 4;
@@ -9,12 +9,12 @@ const LENGTH_BYTES = 4;
 export class FrameBoundary {
   /** Missing bytes of the current frame, if its length is known. */
   #leftBytes = 0;
-  /** A length that arrived in several pieces. */
+  /** The length prefix read so far, if it is split across chunks. */
   #length = 0;
   #lengthFilled = 0;
   #lost = false;
 
-  /** True if everything that has passed ends with a complete frame. */
+  /** True if the bytes passed so far end at a frame boundary. */
   get reached(): boolean {
     return !this.#lost && this.#leftBytes === 0 && this.#lengthFilled === 0;
   }

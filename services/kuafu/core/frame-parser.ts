@@ -7,29 +7,29 @@ const FIRST_BYTES = 256 * 1024;
 const GROWTH = 4;
 
 /**
- * Why a frame was read but not kept. `unknown`: its sender is not authenticated yet, and it exceeds `limits.keptBytesMax`; `full`: there are too
- * many incomplete frames.
+ * Why a frame was read but discarded. `unknown`: its sender is not authenticated yet, and it exceeds `limits.keptBytesMax`. `full`: the memory budget
+ * for incomplete frames is exhausted.
  */
 export type DropCause = 'unknown' | 'full';
 
 /**
  * Splits a stream of bytes into frames.
  *
- * There are two ways to add bytes. `push` takes bytes from a read buffer that is reused, and copies what must be kept. While an attachment is
- * being received, `target` returns the place for its next bytes; the caller can read into it directly and then call `advance`, without a copy.
- * The buffer for an attachment is allocated once with its final size, and belongs to the receiver of the frame.
+ * There are two ways to add bytes. `push` takes bytes from a reused read buffer, and copies what must be kept. While an attachment is being received,
+ * `target` returns the buffer for its next bytes; the caller can read into it directly and then call `advance`, without a copy. An attachment's
+ * buffer is allocated once with its final size, and belongs to the receiver of the frame.
  *
- * A header only claims a size, and sending 16 bytes is cheap. So memory for an incomplete frame is reserved in an account before it is allocated:
- * completely if less than half of the account is used, otherwise in growing steps, each of which is copied to the next. If there is no space for
- * a frame, it is read to its end and dropped; its sender is told, and the stream continues.
+ * A header only claims a size, and sending 16 bytes is cheap. So memory for an incomplete frame is reserved in a budget (`account`) before it is
+ * allocated: all at once if less than half of the budget is used, otherwise in growing steps, each copied to the next. A frame that does not fit is
+ * read to its end and dropped; its sender gets an error, and the stream continues.
  *
- * Invariants: 1. `#heldBytes` is the size of the current buffers, and is reserved in the account; 2. while a frame is being dropped, there are no
+ * Invariants: 1. `#heldBytes` is the size of the current buffers, and is reserved in the budget; 2. while a frame is being dropped, there are no
  * buffers; 3. an attachment has no buffer before its body is complete, so `target` never receives bytes of a body.
  *
  * After a protocol violation the parser stops, because the following bytes have no meaning.
  */
 export class FrameParser {
-  /** The account for incomplete frames; undefined: no limit. */
+  /** Memory budget for incomplete frames; undefined for no limit. */
   account: HalfRead | undefined;
   #limits: FrameLimits;
   readonly #onFrame: (frame: Frame) => void;
@@ -87,7 +87,7 @@ export class FrameParser {
     return this.#limits.keptBytesMax !== undefined;
   }
 
-  /** True between frames. A stream that ends elsewhere was cut off. */
+  /** True between frames. A stream that ends while this is false was truncated. */
   get atBoundary(): boolean {
     return this.#header === undefined && this.#headerFilled === 0;
   }
@@ -106,7 +106,7 @@ export class FrameParser {
   /** The next `bytes` bytes of the stream were written to the target. Returns a description of the error if the stream is invalid. */
   advance(bytes: number): string | undefined {
     if (this.#stopped) return undefined;
-    // The target was returned before the frame was dropped.
+    // The frame may have been dropped after `target` handed out its buffer.
     if (this.#dropping !== undefined) this.#skip(bytes);
     else {
       this.#attachmentFilled += bytes;
@@ -172,7 +172,7 @@ export class FrameParser {
     else this.#settle();
   }
 
-  /** Uses bytes for the current frame; returns how many. */
+  /** Consumes bytes for the current frame, and returns how many. */
   #fill(chunk: Buffer, at: number): number {
     if (this.#dropping !== undefined) return this.#skip(chunk.length - at);
     const inBody = this.#bodyFilled < this.#header!.bodyBytes;

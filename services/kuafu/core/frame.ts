@@ -1,17 +1,14 @@
 /**
- * The unit of transmission: a fixed header of 16 bytes, a MessagePack body, and an attachment of raw bytes.
- * All numbers are big-endian.
+ * The unit of transmission: a fixed header of 16 bytes, a MessagePack body, and an attachment of raw bytes. All numbers are big-endian.
  *
- *   offset  bytes
- *   0       4      frameBytes: the whole frame, header included
- *   4       1      kind
- *   5       1      flags: 1 = body and attachment are compressed, by a caller (see server/unpack.ts); 2 and 4 = priority (0 normal, 2 high, 4 low);
- *                  8, of a request: what comes back may be compressed, which servers need not do; other bits zero
- *   6       2      of a request: the number of the credentials it is made with, 0 = none; of data: the message's number in its stream and direction,
- *                  from 0, modulo 65536; of end, and of the reply to a stream: how many messages there were in that direction, modulo 65536;
- *                  otherwise zero
- *   8       4      call id, chosen by the caller; 0 for frames that belong to no call; of identify: the number that the credentials get
- *   12      4      bodyBytes; the attachment is what is left of the frame
+ * - Offset 0, 4 bytes: `frameBytes`, the size of the whole frame, header included.
+ * - Offset 4, 1 byte: `kind`.
+ * - Offset 5, 1 byte: `flags`. 1: the caller compressed body and attachment (see server/unpack.ts). 2: high priority. 4: low priority. 8, in a
+ *   request: the server may compress its reply. Other bits are zero.
+ * - Offset 6, 2 bytes: `number`. In a request: the credential slot, or 0. In `data`: the message's sequence number in its stream and direction, from
+ *   0. In `end` and in a stream's reply: the count of messages in that direction. Both are modulo 65536. Otherwise zero.
+ * - Offset 8, 4 bytes: the call `id`, chosen by the caller; 0 for frames outside a call. In `identify`: the slot for the credentials.
+ * - Offset 12, 4 bytes: `bodyBytes`. The rest of the frame is the attachment.
  */
 export const HEADER_BYTES = 16;
 /** Both ends keep a whole frame in memory. Callers must split data larger than 64 MiB. */
@@ -65,7 +62,7 @@ export interface FrameHeader {
 export interface FrameLimits {
   frameBytesMax: number;
   bodyBytesMax: number;
-  /** A larger frame is read and dropped, and its sender is told. @default no limit */
+  /** A larger frame is read and dropped, and its sender gets an error. @default no limit */
   keptBytesMax?: number;
 }
 

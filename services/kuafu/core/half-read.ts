@@ -10,7 +10,7 @@
  */
 export const HALF_READ_BYTES_MAX = 512 * 1024 * 1024;
 
-/** Share of the limit. */
+/** Share of the limit that unauthenticated connections may use. */
 const STRANGERS_SHARE = 1 / 8;
 
 export class HalfRead {

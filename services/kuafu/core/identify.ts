@@ -9,10 +9,7 @@ import { CREDENTIALS_BYTES_MAX, type Credentials } from '../guard-contract.ts';
  * always agree on its meaning.
  */
 export const NONCE_BYTES = 32;
-/**
- * Limits how much memory one connection can use on a server: some megabytes at worst. This is much more than a process has identities, and
- * enough for a proxy that serves a whole machine.
- */
+/** Caps a connection's memory on the server at a few megabytes. Far more than a process has identities, and enough for a proxy that serves a host. */
 export const SLOTS_MAX = 1_024;
 const CLUSTER_CHARACTERS_MAX = 255;
 

@@ -10,7 +10,7 @@ export const NESTING_MAX = 64;
 const TIMESTAMP = 0xff;
 export const NO_UTF8 = 'a string that is no UTF-8';
 
-// Shared by all calls, one at a time: allocating them each time would cost more than checking a small body.
+// The two stacks below are reused by every check: allocating them each time would cost more than checking a small body.
 /** Number of remaining values at each depth. A map of n entries counts as 2n, with a key at each even remainder. */
 const remaining = new Int32Array(NESTING_MAX + 1);
 const isMap = new Uint8Array(NESTING_MAX + 1);
@@ -119,7 +119,7 @@ export function messageProblem(body: Buffer): string | undefined {
   return at === end ? undefined : 'bytes after the end of the body';
 }
 
-/** According to the Unicode standard (table 3-7): no overlong encodings, no surrogates, nothing above U+10FFFF. */
+/** Validates UTF-8 by table 3-7 of the Unicode standard: no overlong encodings, no surrogates, nothing above U+10FFFF. */
 export function isUtf8(bytes: Uint8Array, from: number, to: number): boolean {
   let at = from;
   while (at < to) {

@@ -1,14 +1,13 @@
 /**
- * Checks the order of one direction of a stream: messages 0, 1, 2, … and then the end, which has their number. Connections keep the order, but
- * the in-memory network for tests loses, duplicates and reorders frames on purpose, and implementations in other languages may have bugs.
- * Results:
+ * Checks the sequence numbers in one direction of a stream: messages 0, 1, 2, … and then an end frame with their count. Connections keep the order,
+ * but the in-memory test network loses, duplicates and reorders frames on purpose, and implementations in other languages may have bugs. Results:
  *
- *   next   the expected message
- *   again  a duplicate, to be dropped
- *   gap    earlier messages are missing, so the stream cannot continue
- *   late   after the end: a violation of the protocol
+ * - `next`: the expected message.
+ * - `again`: a duplicate, to be dropped.
+ * - `gap`: earlier messages are missing, so the stream cannot continue.
+ * - `late`: a message after the end, which violates the protocol.
  *
- * Numbers are modulo 65536, and the shorter distance to the expected one counts. This works because windows never have more than 32,768 messages
+ * Numbers are modulo 65536, and the shorter distance to the expected one counts. This works because a window never holds more than 32,768 messages
  * (each costs at least 128 bytes of at most 4 MiB).
  */
 export type Place = 'next' | 'again' | 'gap' | 'late';
@@ -34,7 +33,7 @@ export class MessageOrder {
   stepEnd(number: number): Place {
     const place = this.#place(number);
     if (this.#ended) return number === this.#due ? 'again' : 'late';
-    // The end has a smaller number than the messages that arrived.
+    // The end frame counts fewer messages than have arrived.
     if (place === 'again') return 'late';
     if (place === 'next') this.#ended = true;
     return place;

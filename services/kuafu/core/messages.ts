@@ -5,7 +5,7 @@ import { KUAFU_CODES, type KuafuCode, KuafuError, type ServiceContract } from '.
 export const MAGIC = 'kuafu';
 export const VERSION = 2;
 
-/** How much each stream may send at its start. */
+/** Initial flow-control window of each stream. */
 export const WINDOW_BYTES = 256 * 1024;
 
 export interface Hello {
@@ -47,7 +47,7 @@ export function remainingProblem(remainingMs: number): string | undefined {
   return `malformed: ${remainingMs} as the milliseconds that are left; they are less than 2^53, and 2^48 is no deadline`;
 }
 
-/** See remainingProblem: the remaining time may be too large. */
+/** The remaining time is not range-checked here; see `remainingProblem`. */
 export function parseRequest(body: unknown): RequestBody | undefined {
   if (!Array.isArray(body) || body.length < 3 || body.length > 5) return undefined;
   const [service, method, left, request, trace] = body;
@@ -66,8 +66,8 @@ export interface ErrorBody {
 }
 
 /**
- * Typed errors are meant for callers. All other errors are not sent, because the caller may be anybody: it only gets the number of the entry in
- * the server's log.
+ * Converts a handler's error for the wire. Typed errors are sent as they are. Any other error is hidden, because the caller may be untrusted: it gets
+ * only `logged`, the id of the entry in the server's log.
  */
 export function errorToBody(error: unknown, logged: string): ErrorBody {
   if (error instanceof FeitianError) return { name: error.name, code: error.code, reason: error.reason, details: error.details };
@@ -92,7 +92,7 @@ export function errorFromBody(body: unknown, contract: ServiceContract): Feitian
   return new KuafuError('Internal', `${name}: ${code}: ${reason}`, { details: { ...details, error: { name, code } } });
 }
 
-/** `details.notRun` of a refusal: the call never reached a handler, so any method may be repeated. */
+/** Whether the error shows that the call never reached a handler, so that any method may be retried. */
 export function neverRan(error: unknown): boolean {
   return error instanceof KuafuError && (error.code === 'Overloaded' || error.details.notRun === true);
 }
@@ -101,7 +101,7 @@ function isKuafuCode(code: string): code is KuafuCode {
   return (KUAFU_CODES as readonly string[]).includes(code);
 }
 
-/** Strings in quotes, to distinguish "2" from 2. */
+/** Formats a value for an error message, with strings in quotes to distinguish "2" from 2. */
 function said(value: unknown): string {
   return typeof value === 'string' ? `"${value}"` : String(value);
 }

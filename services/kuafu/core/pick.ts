@@ -1,6 +1,6 @@
 import type { PickRule } from '../contract.ts';
 
-/** What is known about the instances; each is identified by its address. */
+/** What the client knows about each instance, by address. */
 export interface Facts {
   tried(address: string): boolean;
   well(address: string): boolean;
@@ -21,9 +21,9 @@ export interface PickState {
 }
 
 /**
- * Chooses an instance. Two conditions are more important than any rule: a call does not go to an instance where it has already failed if there is
- * another one, and not to one that cannot be connected or did not answer recently. If all instances have problems, one of them is called anyway,
- * because this is how the first recovered one is found. `addresses` is not empty.
+ * Chooses an instance. Two preferences outrank the rule: an instance that this call has not tried yet, and then one that is healthy (connectable and
+ * recently responsive). If all instances are unhealthy, one is called anyway, which is how the first to recover is found. `addresses` must not be
+ * empty.
  */
 export function pickInstance(rule: PickRule, addresses: readonly string[], facts: Facts, state: PickState): Choice {
   const turn = state.turn++;
@@ -36,7 +36,7 @@ export function pickInstance(rule: PickRule, addresses: readonly string[], facts
     if (fresh) untried++;
     const stays = rule === 'one' && address === state.current;
     const rank = (fresh ? 4 : 0) + (facts.well(address) ? 2 : 0) + (stays ? 1 : 0);
-    if (rank <= bestRank) continue; // among equal ones, the first in turn
+    if (rank <= bestRank) continue; // ties go to the first in round-robin order
     best = address;
     bestRank = rank;
   }

@@ -15,7 +15,7 @@ const LOW_SHARE = 1 / 2;
 /** 512 of 8,192 calls: each client has only a few running high calls. */
 const HIGH_RESERVE = 1 / 16;
 
-/** How much of a limit calls of this priority may use, together with all others. Small limits are not reduced to zero. */
+/** The part of the limit `bound` that may be in use when a call of this priority is admitted. Small limits are not reduced to zero. */
 export function roomWithin(bound: number, priority: Priority): number {
   switch (priority) {
     case 'high':
@@ -27,13 +27,13 @@ export function roomWithin(bound: number, priority: Priority): number {
   }
 }
 
-/** Flags of a call's request, and of what follows it from the caller. */
+/** Frame flags for a call's request and for the caller's later frames. */
 export function flagsOf(priority: Priority | undefined): number {
   if (priority === 'high') return FLAGS.high;
   return priority === 'low' ? FLAGS.low : 0;
 }
 
-/** Flags of what a server sends back for a request with these: the priority alone. */
+/** Frame flags for the response to a request with `flags`: only the priority is kept. */
 export function replyFlagsOf(flags: number): number {
   return flags & (FLAGS.high | FLAGS.low);
 }

@@ -1,7 +1,6 @@
 /**
- * The first frame that a process sends to the proxy of its machine, instead of a hello: the target of the channel. Everything after it is
- * exchanged between the process and its target, so the next frame that it reads is the target's hello, or a go-away with the reason if the target
- * cannot be reached.
+ * The first frame that a process sends to its host's proxy, instead of a hello. It names the target of the channel. All later bytes pass between the
+ * process and its target, so the next frame that the process reads is the target's hello, or a go-away with the reason if the target is unreachable.
  */
 export const OPENING_MAGIC = 'kuafu-proxy';
 export const OPENING_VERSION = 1;
@@ -19,7 +18,7 @@ export function openingOf(address: string): Opening {
 /** Returns the requested address, or a description of the error. */
 export function parseOpening(body: unknown): { address: string } | string {
   const { magic, version, address } = (typeof body === 'object' && body !== null ? body : {}) as Partial<Opening>;
-  if (magic !== OPENING_MAGIC) return 'this is the proxy of the machine: the first frame says whom to reach';
+  if (magic !== OPENING_MAGIC) return 'this is the proxy of the host: the first frame must name the target';
   if (version !== OPENING_VERSION) return `the proxy speaks version ${OPENING_VERSION}, not ${String(version)}`;
   if (typeof address !== 'string') return 'the opening names no address';
   return { address };

@@ -1,20 +1,20 @@
 import { parseAddress } from './address.ts';
 
 /**
- * Decides the route of a channel, and which addresses a proxy opens for others. It uses the host exactly as it is written in the address.
- * Otherwise a name that resolves differently on two machines could be checked on one and used on the other.
+ * Routing for the proxy: which route a channel takes, and which addresses a proxy opens for other proxies. Host names are compared as written, never
+ * resolved. Otherwise a name that resolves differently on two hosts could be checked on one and used on the other.
  */
 export interface RemoteProxy {
-  /** The registered name of the machine. */
+  /** The name under which the proxy's host is registered. */
   machine: string;
-  /** Where its proxy accepts connections of other proxies. */
+  /** The address at which the proxy accepts other proxies. */
   address: string;
-  /** The hosts under which processes of that machine are called. */
+  /** The host names and IP addresses under which processes on that host are called. */
   hosts: readonly string[];
 }
 
 export type Route =
-  /** A separate connection for this channel, to a process on this machine or on one without a proxy. */
+  /** A dedicated connection for this channel, to a process on this host or on a host without a proxy. */
   { kind: 'direct'; host: string; port: number } | { kind: 'proxy'; machine: string; address: string; host: string; port: number };
 
 export interface Place {
@@ -23,19 +23,19 @@ export interface Place {
   port: number;
 }
 
-/** Returns the place, or why no proxy can carry it. Throws KuafuError InvalidRequest if the address is invalid. */
+/** Returns the endpoint, or the reason why no proxy can carry it. Throws KuafuError InvalidRequest if the address is invalid. */
 export function parsePlace(address: string): Place | string {
   const parsed = parseAddress(address);
   if (parsed.scheme !== 'tcp' && parsed.scheme !== 'tls') return `a proxy carries tcp:// and tls://, not ${address}`;
   return { scheme: parsed.scheme, host: hostOf(parsed.host), port: parsed.port };
 }
 
-/** Host names and IP addresses, without regard to case and a final dot. */
+/** Normalizes a host name or IP address: lowercase, without a trailing dot. */
 export function hostOf(text: string): string {
   return text.trim().toLowerCase().replace(/\.$/, '');
 }
 
-/** Maps hosts to the proxies of other machines. A host that two proxies claim is assigned to neither, and is called directly. */
+/** Indexes the proxies of other hosts by host name. A name that two proxies claim is assigned to neither, and is called directly. */
 export function byHost(proxies: Iterable<RemoteProxy>): ReadonlyMap<string, RemoteProxy> {
   const found = new Map<string, RemoteProxy | undefined>();
   for (const proxy of proxies) for (const host of new Set(proxy.hosts.map(hostOf))) found.set(host, found.has(host) ? undefined : proxy);
@@ -47,15 +47,15 @@ export function routeOf({ host, port }: Place, own: ReadonlySet<string>, others:
   return proxy ? { kind: 'proxy', machine: proxy.machine, address: proxy.address, host, port } : { kind: 'direct', host, port };
 }
 
-/** Inclusive. */
+/** An inclusive range of ports. */
 export interface PortRange {
   from: number;
   to: number;
 }
 
-/** Returns why this proxy does not open an address for another machine, or undefined. It only opens allowed ports of its own machine. */
+/** Returns why this proxy refuses to open an address for another host, or undefined. It opens only the allowed ports of its own host. */
 export function targetProblem({ host, port }: Place, own: ReadonlySet<string>, ports: readonly PortRange[]): string | undefined {
-  if (!own.has(host)) return `${host} is not this machine`;
+  if (!own.has(host)) return `${host} is not this host`;
   if (port === 0) return 'no process listens at port 0';
-  return ports.some(({ from, to }) => from <= port && port <= to) ? undefined : `port ${port} is not open to other machines`;
+  return ports.some(({ from, to }) => from <= port && port <= to) ? undefined : `port ${port} is not open to other hosts`;
 }

@@ -1,9 +1,9 @@
 /**
- * Limits the memory for data that the connections of one server or client have queued but their peers have not read. Credit limits what a reader
- * wants, but a peer could grant much and then not read its socket.
+ * Limits the memory for data that the connections of one server or client have queued but their peers have not read. Credit alone is not enough,
+ * because a peer could grant a lot and then not read its socket.
  *
- *   a stream may send its next message   while its connection has less than CONNECTION_UNSENT_BYTES_MAX queued,
- *                                        and less than CONNECTION_UNSENT_BYTES_SHRUNK if all together have more than `bytesMax`
+ * A stream may send its next message while its connection has less than CONNECTION_UNSENT_BYTES_MAX queued. While all connections together have more
+ * than `bytesMax`, the limit is CONNECTION_UNSENT_BYTES_SHRUNK instead.
  *
  * A connection with little queued data can always send, so none blocks another. Each can exceed the limit by one message. Data below the smaller
  * limit does not count, because it is normally in transit.

@@ -2,7 +2,7 @@ import { type Clock, systemClock } from '../../base/clock.ts';
 import { pause } from '../../base/pause.ts';
 import type { Farewell } from './farewell.ts';
 
-/** The open channels of a proxy, which must end when it stops. */
+/** A channel that a proxy carries, and must end when it stops. */
 export interface OpenChannel {
   /** Absent until the target has been reached. */
   farewell?: Farewell;
@@ -29,7 +29,7 @@ export class Channels {
     this.#open.add(channel);
   }
 
-  /** The channel back to the caller exists now. */
+  /** Records that the channel's target is connected. If the proxy is already draining, the caller gets its go-away at once. */
   reached(channel: OpenChannel, farewell: Farewell): void {
     channel.farewell = farewell;
     if (this.#leaving) farewell.leave(REASON);
@@ -40,7 +40,7 @@ export class Channels {
     if (this.#open.size === 0) this.#onIdle?.();
   }
 
-  /** Tells all callers to leave, waits until they have, and closes the remaining channels after `graceMs`. */
+  /** Sends a go-away on every channel, waits for the callers to disconnect, and closes the remaining channels after `graceMs`. */
   async drain(graceMs: number): Promise<void> {
     this.#leaving = true;
     const idle = new Promise<void>((resolve) => {

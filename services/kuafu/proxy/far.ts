@@ -8,14 +8,14 @@ import { join } from './side.ts';
 import { StreamSide } from './stream-side.ts';
 
 export interface FarOptions {
-  /** Hosts of this machine, as registered: only these can be opened from other machines. */
+  /** Registered names and IP addresses of this host. Other hosts can open channels only to these. */
   own: ReadonlySet<string>;
   ports: readonly PortRange[];
   channels: Channels;
   log: Logger;
 }
 
-/** Handles a request of another proxy: opens a channel to a process of this machine. */
+/** Handles a request from another proxy: opens a channel to a process on this host. */
 export async function open({ address }: { address: string }, context: StreamContext<void, void>, options: FarOptions): Promise<void> {
   const { own, ports, channels, log } = options;
   const place = parsePlace(address);
@@ -26,7 +26,7 @@ export async function open({ address }: { address: string }, context: StreamCont
   }
   const target = await connectDirectly(place, context.signal);
   try {
-    await context.send(undefined); // reached
+    await context.send(undefined); // an empty message confirms that the target was reached
     await new Promise<void>((resolve, reject) => {
       const way = new StreamSide({
         messages: context.incoming,

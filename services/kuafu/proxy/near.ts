@@ -15,11 +15,11 @@ import { SocketSide } from './socket-side.ts';
 /** A process must name its target within this time. */
 const OPENING_TIMEOUT_MS = 5_000;
 
-/** Connects to a place. Throws KuafuError if that is impossible. */
+/** Connects to an endpoint. Throws KuafuError on failure. */
 export type Reach = (place: Place, signal: AbortSignal) => Promise<Side>;
 
 /**
- * The connection of a process of this machine:
+ * A connection from a process on this host to its proxy:
  *
  *   opening --first frame--> reaching --connected--> joined
  *

@@ -12,20 +12,20 @@ import { NearChannel } from './near.ts';
 import { Reaching } from './reach.ts';
 
 export interface ProxyOptions {
-  /** The address for processes of this machine, `unix:///path`. Only its owner can access the file. */
+  /** The address for processes on this host, `unix:///path`. Only its owner can access the file. */
   local: string;
   /** The address for other proxies, `tcp://host:port` or `tls://host:port`. Port 0 picks a free one. */
   listen: string;
-  /** Hosts under which processes of this machine are called. Nothing else is opened for other machines. */
+  /** Names and IP addresses under which processes on this host are called. Nothing else is opened for other hosts. */
   hosts: readonly string[];
-  /** Ports of this machine that are opened for other machines. @default all */
+  /** Ports of this host that are opened for other hosts. @default all */
   ports?: readonly PortRange[];
-  /** The currently known proxies of other machines, by host (core/proxy-route.ts, `byHost`). */
+  /** The currently known proxies of other hosts, by host name (core/proxy-route.ts, `byHost`). */
   others: () => ReadonlyMap<string, RemoteProxy>;
   /** Decides which other proxies may connect. */
   guard: Guard | 'none';
   cluster: string;
-  /** The identity with which this proxy calls others. */
+  /** The identity with which this proxy calls other proxies. */
   identity?: Identity;
   /** Needed if proxies use TLS. */
   tls?: TlsMaterial;
@@ -41,11 +41,11 @@ export interface Proxy {
   stop(options?: { graceMs?: number }): Promise<void>;
 }
 
-/** Each channel uses one stream: ten thousand processes may call one other machine. */
+/** Each channel uses one stream, and ten thousand processes may call the same remote host. */
 const CHANNELS_MAX = 65_536;
-/** When a channel is closed, its calls fail. So this is as long as a server's own grace time. */
+/** As long as a server's own grace period, because closing a channel fails its calls. */
 const GRACE_MS = 5_000;
-/** Loopback addresses always mean this machine. */
+/** Loopback addresses always mean this host. */
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
 
 export async function startProxy(options: ProxyOptions): Promise<Proxy> {
@@ -75,7 +75,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   log.info({ local, address: server.address, hosts: [...hosts] }, 'proxy.started');
 
   const stop = async (graceMs: number): Promise<void> => {
-    // From now on new channels bypass this proxy. The callers of open ones are told to leave, each at the end of a frame.
+    // New channels bypass this proxy from here on. Each open channel gets a go-away at its next frame boundary.
     const closing = near.close();
     const serving = server.close({ graceMs });
     await channels.drain(graceMs);

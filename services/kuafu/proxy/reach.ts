@@ -15,20 +15,19 @@ const REACH_TIMEOUT_MS = 1_000;
 const AVOID_MS = 1_000;
 
 export interface ReachOptions {
-  /** Hosts of this machine. */
+  /** Names and IP addresses of this host. */
   own: ReadonlySet<string>;
-  /** The currently known other machines, by host. */
+  /** The currently known proxies of other hosts, by host name. */
   others: () => ReadonlyMap<string, RemoteProxy>;
-  /** The client for the connections to other proxies, one for each. */
+  /** The client that holds one connection to each other proxy. */
   kuafu: KuafuClient;
   log: Logger;
   clock?: Clock;
 }
 
 /**
- * Connects this machine to a process: through the proxy of the process's machine if there is one, over the connection that all channels to that
- * machine share. If there is none, or it cannot help now, it connects directly, because reaching the process is more important than saving
- * connections.
+ * Connects to a target process through the proxy of its host, over the one connection that all channels to that host share. If that host has no
+ * working proxy, connects directly, because reaching the process matters more than saving connections.
  */
 export class Reaching {
   readonly #options: ReachOptions;
@@ -41,7 +40,7 @@ export class Reaching {
     this.#clock = options.clock ?? systemClock;
   }
 
-  /** Throws KuafuError if nothing answers there, or if the remote proxy does not open the address. */
+  /** Throws KuafuError if nothing listens at the endpoint, or if the remote proxy refuses to open it. */
   async reach(place: Place, signal: AbortSignal): Promise<Side> {
     const { own, others, log } = this.#options;
     const route = routeOf(place, own, others());
@@ -104,7 +103,7 @@ export async function connectDirectly({ host, port }: Place, signal: AbortSignal
   }
 }
 
-/** The remote proxy has checked the address, so a direct connection would not help. */
+/** Whether the error concerns the target and not the remote proxy, so that a direct connection would not help. */
 function isFinal(error: unknown): boolean {
   return error instanceof KuafuError && error.details.target === true;
 }

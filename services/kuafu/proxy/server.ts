@@ -13,12 +13,12 @@ import { startProxy } from './proxy.ts';
 export const start: StartRole = (config) => startProxyRole(config);
 
 export interface ProxyRoleOptions {
-  /** @default the hosts of this machine (`hostsOfMachine`) */
+  /** @default the names and IP addresses of this host (`ownHostAddresses`) */
   hosts?: readonly string[];
   log?: Logger;
 }
 
-/** The proxy of a machine. Others find it through Nuwa. */
+/** Starts the proxy of a host and registers it in Nuwa, where other proxies find it. */
 export async function startProxyRole(config: RoleConfig, options: ProxyRoleOptions = {}): Promise<RunningRole> {
   if (!config.node) throw new Error('role kuafu-proxy needs a node');
   const { cluster: name, nuwa, node, identity, guard = 'none' } = config;
@@ -56,14 +56,14 @@ export async function startProxyRole(config: RoleConfig, options: ProxyRoleOptio
   return { address: proxy.address, stop: () => (stopped ??= stop()) };
 }
 
-/** The proxies of other machines according to Nuwa. While Nuwa does not answer, the last known list is used; unknown machines are called directly. */
+/** The proxies of other hosts, as registered in Nuwa. While Nuwa does not answer, the last known list is used; unknown hosts are called directly. */
 class ProxyDirectory {
   readonly #known = new Map<string, RemoteProxy>();
   readonly #closing = new AbortController();
   readonly #following: Promise<{ ended: Promise<void> } | undefined>;
   #byHost: ReadonlyMap<string, RemoteProxy> = new Map();
 
-  /** `own`: the name of this machine, which is left out. */
+  /** `own`: the name of this host, which is left out. */
   constructor(nuwa: NuwaClient, own: string, log: Logger) {
     this.#following = followService(nuwa, PROXY_SERVICE, {
       signal: this.#closing.signal,
@@ -94,7 +94,7 @@ class ProxyDirectory {
   }
 }
 
-/** The hosts under which other machines can call this one: its name, and the addresses of its external interfaces, except link-local ones. */
+/** The host's name and the IP addresses of its external interfaces, except link-local ones. */
 function hostsOfMachine(): string[] {
   const numbers = Object.values(networkInterfaces()).flatMap((addresses) =>
     (addresses ?? []).filter(({ internal, address }) => !internal && !address.startsWith('fe80:')).map(({ address }) => address),

@@ -10,11 +10,11 @@ export interface Side {
   /** Starts to pass bytes to `events`. Earlier bytes are kept until then. */
   start(events: SideEvents): void;
   /**
-   * Returns undefined if more can be written at once; otherwise a promise for when there is space again, which never rejects. Does nothing after
-   * the end or a break.
+   * Returns undefined if more can be written at once; otherwise a promise, which never rejects, for when the buffer has drained. Does nothing after
+   * `end` or `break`.
    */
   write(chunk: Buffer): Promise<void> | undefined;
-  /** Ends the bytes in this direction. */
+  /** Half-closes the side: no more bytes will be written. */
   end(): void;
   break(reason: string): void;
 }

@@ -4,7 +4,7 @@ import { readInto } from '../transports/frame-reader.ts';
 import { KEEP_ALIVE } from '../transports/sockets.ts';
 import type { Side, SideEvents } from './side.ts';
 
-/** If the peer has more than this unread, the other side must wait. Enough for a fast socket, and little for each of thousands. */
+/** Backpressure threshold for bytes that the peer has not read. Enough for a fast socket, and small enough for thousands of sockets. */
 const UNREAD_BYTES_MAX = 256 * 1024;
 /** How long a peer may take to close after it has received everything. */
 const LINGER_MS = 1_000;

@@ -2,7 +2,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { StreamMessage } from '../contract.ts';
 import type { Side, SideEvents } from './side.ts';
 
-/** One end of a stream between two proxies: a caller's call, or a handler's context. */
+/** One end of a stream between two proxies: the call on the client side, or the handler's context on the server side. */
 export interface ByteStream {
   readonly messages: AsyncIterable<StreamMessage<unknown>>;
   /** Resolves when there is credit for more. */
@@ -18,8 +18,8 @@ export interface ByteStream {
 const WAITING_MAX = 2;
 
 /**
- * A channel's connection to another machine: written bytes become messages of the stream, and messages are only taken as fast as the other side
- * can write them.
+ * The side of a channel that leads to another host's proxy. Written bytes become stream messages, and messages are read only as fast as the other
+ * side can write them.
  */
 export class StreamSide implements Side {
   readonly #stream: ByteStream;
@@ -44,7 +44,7 @@ export class StreamSide implements Side {
     const settled = (): void => {
       this.#sending--;
     };
-    // If the stream ends, its messages report the reason.
+    // Errors are ignored here: if the stream fails, the reading loop reports the reason.
     const sent = this.#stream.send(chunk).then(settled, settled);
     return this.#sending < WAITING_MAX ? undefined : sent;
   }
