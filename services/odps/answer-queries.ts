@@ -4,7 +4,7 @@ import { type odpsService, SqlError } from './contract.ts';
 import type { MeasureQuery } from './measure-queries.ts';
 import type { QueryPlanner, SqlEngine, SqlUser } from './session-contract.ts';
 
-/** Answers the service `odps`. */
+/** RPC handlers of the `odps` service. */
 export const queryHandlers = (
   engine: SqlEngine & QueryPlanner,
   measure: MeasureQuery,
@@ -14,7 +14,7 @@ export const queryHandlers = (
     const session = await engine.open(
       { ...userOf(caller), quotaGroup: () => quotaGroup },
       (stages) => void send({ rows: [], stages }).catch(() => {}),
-    ); // the caller has left
+    ); // the caller has disconnected
     try {
       const query = await measure(() => session.prepare(sql, signal, { runsAtOnce: true }));
       if (query.parameters.length > 0) throw new SqlError('InvalidSql', 'parameters such as $1 have no value here');

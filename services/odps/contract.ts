@@ -7,19 +7,19 @@ import { plannedQuerySchema, planRequestSchema } from './query-contract.ts';
 
 /** Open data processing service (ODPS): SQL over everything in the cluster. */
 export const SQL_CODES = [
-  'InvalidSql', // the text is no SQL, or names what is not there; details.position: where, counted from 1; details.hint: what could help
+  'InvalidSql', // bad syntax or an unknown name; details.position: 1-based character position; details.hint: a suggested fix
   'UnknownTable',
-  'PermissionDenied', // the user has no right to a file or table
+  'PermissionDenied', // the user may not access a file or table
   'InputCorrupt', // a file can't be read as a table
-  'TooLarge', // the query needs more than it may have
-  'QuotaExceeded', // it reads more than the quota group of the user allows
+  'TooLarge', // the query exceeds a resource limit
+  'QuotaExceeded', // the query reads more than the user's quota group allows
   'Cancelled',
   'TableExists',
-  'UnknownState', // a table does not have this version, or no longer
-  'Conflict', // another statement has changed the same part of a table at the same time; this one has changed nothing
-  'TransactionConflict', // another transaction has changed what this one depends on; only the whole transaction can be tried again
-  'ReadOnly', // the statement would change something, and the session or transaction is read-only
-  'SourceUnavailable', // OTS did not send all items; the statement has changed nothing
+  'UnknownState', // the table version does not exist or has expired
+  'Conflict', // a concurrent statement changed the same part of a table; this statement had no effect
+  'TransactionConflict', // a concurrent transaction changed data that this one depends on; retry the whole transaction
+  'ReadOnly', // a write in a read-only session or transaction
+  'SourceUnavailable', // OTS did not send all items; the statement had no effect
 ] as const;
 export type SqlCode = (typeof SQL_CODES)[number];
 
@@ -29,17 +29,17 @@ export class SqlError extends FeitianError<SqlCode> {
 
 export const ODPS_SERVICE = 'odps';
 
-/** Values are as in JSON. Whole numbers above 32 bits, decimals, dates and times are texts, so that they stay exact. */
+/** JSON values. Integers above 32 bits, decimals, dates and times are strings, so that they stay exact. */
 const valueSchema = z.json();
 const columnSchema = z.object({
   name: z.string(),
-  /** Of DuckDB, such as `BIGINT`. */
+  /** DuckDB type, such as `BIGINT`. */
   type: z.string(),
 });
 export type QueryColumn = z.output<typeof columnSchema>;
 export type QueryValue = z.output<typeof valueSchema>;
 
-/** How much a client may lend in one call. */
+/** Upload limit of one `lend` call. */
 export const LENT_BYTES_MAX = 1 << 30;
 
 /** A stage of a large query. */
@@ -47,36 +47,34 @@ const stageSchema = z.object({ name: z.string(), done: z.int(), instances: z.int
 export type StageProgress = z.output<typeof stageSchema>;
 
 /**
- * Queries of commands and services. Who asks may read the files that its key may read, and tables by rights on `odps://<cluster>/tables/<name>`.
+ * Runs queries for the command line and for services. A caller may read the files that its key allows, and tables according to its rights on
+ * `odps://<cluster>/tables/<name>`.
  */
 export const odpsService = defineService(ODPS_SERVICE, {
   errors: SqlError,
   methods: {
-    /**
-     * The first message with columns comes before those with rows. They are sent only as fast as they are taken. Ending the iteration early ends the query.
-     * Errors: all of SqlError.
-     */
+    /** Streams the columns first, then the rows, with backpressure. Ending the iteration early cancels the query. Errors: all of SqlError. */
     query: streamMethod({
       request: z.object({ sql: z.string().max(1 << 20), quotaGroup: groupNameSchema.default(DEFAULT_GROUP) }),
       down: z.object({
         columns: z.array(columnSchema).optional(),
         rows: z.array(z.array(valueSchema)),
-        /** Sent now and then while a large query runs, before the columns. */
+        /** Progress, sent periodically while a large query runs, before the columns. */
         stages: z.array(stageSchema).optional(),
       }),
       response: z.object({
-        /** As in Postgres, such as `SELECT` or `CREATE TABLE`. */
+        /** The command tag as in Postgres, such as `SELECT` or `CREATE TABLE`. */
         command: z.string(),
-        /** That were sent, or written to a table. */
+        /** Rows sent, or written to a table. */
         rows: z.int(),
-        /** What people should know, such as how a file was read. */
+        /** Notices for the user, such as how a file was parsed. */
         notes: z.array(z.string()).default([]),
       }),
       access: 'identified',
     }),
     /**
-     * Lends files of the caller's disk, such as `sales.csv`, to queries. Their bytes come as attachments, one file after the other. Queries can read them in the
-     * directory that is sent back, until the call ends. Errors: TooLarge.
+     * Uploads the caller's local files, such as `sales.csv`, as attachments, one file after another. Until the call ends, queries can read them in
+     * the returned directory. Errors: TooLarge.
      */
     lend: streamMethod({
       request: z.object({}),
@@ -86,7 +84,7 @@ export const odpsService = defineService(ODPS_SERVICE, {
       access: 'identified',
     }),
     /**
-     * Cuts a query into stages, for the workflow `odpsQuery`. It may read everything, so only services that may do so too can call this.
+     * Plans the stages of a query for the workflow `odpsQuery`. It checks no permissions, so only services that may read everything can call it.
      * Errors: all of SqlError.
      */
     plan: idempotentMethod({

@@ -1,25 +1,25 @@
 /**
- * What the text of a query tells before it runs: which columns it names, and whether it answers row by row. Only then can several instances each answer for
- * a part of the input, and the answers together are that of the whole. What is not known to be so counts as the other kind.
+ * Static analysis of a query: which columns it references, and whether it works row by row. Only a row-by-row query can be split across instances and
+ * its results concatenated. When in doubt, a query counts as not row by row.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from './database.ts';
 
 export interface QueryFacts {
-  /** The names of columns, in lower case. */
+  /** Referenced column names, in lowercase. */
   columns: ReadonlySet<string>;
   isRowByRow: boolean;
-  /** It reads all columns, as `select *` does. */
+  /** The query reads all columns, as `select *` does. */
   isStar: boolean;
 }
 
-/** A part of DuckDB's description of a query. */
+/** A node of DuckDB's syntax tree or plan. */
 export type Node = Readonly<Record<string, unknown>>;
 
 export async function queryFacts(connection: DuckDBConnection, sql: string): Promise<QueryFacts> {
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
   const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: { node: Node }[] };
-  // A pivot can't be described.
+  // DuckDB can't serialise a pivot.
   if (statements?.length !== 1) return { columns: new Set(), isRowByRow: false, isStar: true };
   const { node } = statements[0]!;
   const columns = new Set<string>();
@@ -30,10 +30,10 @@ export async function queryFacts(connection: DuckDBConnection, sql: string): Pro
 }
 
 let known: Promise<ReadonlySet<string>> | undefined;
-/** They are the same in every database, and it takes long to ask. */
+/** Cached: the aggregate functions are the same in every database, and listing them is slow. */
 const aggregates = (connection: DuckDBConnection): Promise<ReadonlySet<string>> => (known ??= readAggregates(connection));
 
-/** Functions that need several rows, also by way of a macro. */
+/** Lists the aggregate functions, including macros that call one. */
 async function readAggregates(connection: DuckDBConnection): Promise<ReadonlySet<string>> {
   const answer = await connection.runAndReadAll(
     "select distinct function_name, function_type, coalesce(macro_definition, '') from duckdb_functions() where function_type in ('aggregate', 'macro')",
@@ -45,7 +45,7 @@ async function readAggregates(connection: DuckDBConnection): Promise<ReadonlySet
   return names;
 }
 
-/** What a table or query has of the rows of the input: none, each of them by itself, or something that needs several. */
+/** How a table or query depends on the input: not at all, on each row independently, or on several rows together. */
 type Rows = 'none' | 'each' | 'several';
 type Named = ReadonlyMap<string, Rows>;
 
@@ -75,7 +75,7 @@ function rowsOf(node: Node, outer: Named, aggregates: ReadonlySet<string>): Rows
   return needsSeveral || isGrouped || isReduced ? 'several' : 'each';
 }
 
-/** Which side of a join may have the input: the one whose rows come out at most by themselves. */
+/** By join type, the sides on which a partitioned input still gives a correct result. */
 const INPUT_SIDES: Readonly<Record<string, readonly ('left' | 'right')[]>> = {
   INNER: ['left', 'right'],
   LEFT: ['left'],
@@ -101,7 +101,7 @@ function rowsOfTable(table: Node, named: Named, aggregates: ReadonlySet<string>)
   return readsInput(table, named) ? 'several' : 'none';
 }
 
-/** The expressions of joins. */
+/** Collects the join conditions. */
 function conditionsIn(table: Node): unknown {
   if (table.type !== 'JOIN') return [];
   return [table.condition, conditionsIn(table.left as Node), conditionsIn(table.right as Node)];
@@ -113,7 +113,7 @@ const readsInput = (part: unknown, named: Named): boolean =>
     return type === 'BASE_TABLE' && (named.get(name) ?? (name === 'input' ? 'each' : 'none')) !== 'none';
   });
 
-/** All parts of a part, with itself. */
+/** All nodes of a subtree, including its root. */
 export function nodesIn(value: unknown): Node[] {
   if (typeof value !== 'object' || value === null) return [];
   const below = Object.values(value).flatMap(nodesIn);

@@ -1,6 +1,6 @@
 /**
- * Finds out what a query reads of its tables, from DuckDB's plan for it. The plan is made over *stand-ins*: empty files with the columns of the real ones. They tell
- * nothing about values, so the plan reads at least as much as one that knows them.
+ * Derives projection, predicate and limit pushdown for a query's tables from DuckDB's plan. The plan is made over *stubs*: empty files with the real
+ * files' columns. Stubs have no statistics, so this plan reads at least as much as one over the real files.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -17,8 +17,8 @@ import { makeStandIn, type PlannedTable, type StandIn } from './stand-ins.ts';
 const EVERYTHING: TableReads = { filters: [new Map()], rowsMax: Number.POSITIVE_INFINITY };
 
 /**
- * @param running the connection on which the query will run. The time is fixed there, because the plan depends on it
- * @returns by the names of the tables
+ * @param running the connection that will run the query. Its current time is pinned too, because the plan depends on it
+ * @returns the reads by table name
  */
 export async function readsOf(
   planner: Planner,
@@ -47,7 +47,7 @@ export async function readsOf(
 }
 
 interface Scan {
-  /** The stand-ins that it reads. */
+  /** The stub files that the scan reads. */
   paths: string[];
   columns: string[];
   filters: Map<string, Filter>;
@@ -58,9 +58,9 @@ function readsOfTable(all: readonly Scan[], { paths, names }: StandIn): TableRea
   const places = new Map(paths.map((path, i) => [path, i]));
   const scans = all.filter((scan) => scan.paths.some((path) => places.has(path)));
   const nameOf = (column: string): string => names.get(column) ?? column;
-  // Rows of one partition are not enough for a scan that needs those of another one.
+  // A limit can't be pushed down if different scans read different partitions.
   const takesAll = (scan: Scan): boolean => scans.length === 1 || scan.paths.length === paths.length;
-  // The plan has applied the conditions on these already, but the query itself has not.
+  // The plan has already pruned on the partition columns, but the real query still has to read them.
   const ofPartitions = [...names.keys()].filter((column) => column.startsWith('p'));
   return {
     columns: new Set(scans.flatMap(({ columns }) => [...columns, ...ofPartitions].map(nameOf))),
@@ -70,7 +70,7 @@ function readsOfTable(all: readonly Scan[], { paths, names }: StandIn): TableRea
   };
 }
 
-/** @param rowsMax how many rows the operator above takes */
+/** @param rowsMax how many rows the parent operator consumes */
 function scansIn(plan: unknown, rowsMax = Number.POSITIVE_INFINITY): Scan[] {
   if (Array.isArray(plan)) return plan.flatMap((part) => scansIn(part, rowsMax));
   if (typeof plan !== 'object' || plan === null) return [];
@@ -80,7 +80,7 @@ function scansIn(plan: unknown, rowsMax = Number.POSITIVE_INFINITY): Scan[] {
   return Object.values(node).flatMap((part) => scansIn(part, taken));
 }
 
-/** Of a filter or column: its place in `names`. Larger numbers stand for what a file does not store, such as the number of a row. */
+/** A LOGICAL_GET node. Filter keys and column indexes index `names`; larger values are virtual columns, such as the row number. */
 interface Get {
   names: string[];
   column_indexes: { index: number }[];

@@ -1,4 +1,4 @@
-/** Fetches the rows that another stage has sent to an instance. They are Parquet files on the local disk then, because a partition can be larger than the memory. */
+/** Fetches the rows that an upstream stage sent to this instance into local Parquet files, because a partition can exceed memory. */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
@@ -17,10 +17,10 @@ import { emptyColumn, listOf } from './stored-files.ts';
 
 type ReadStage = Extract<StageRead, { stage: string }>;
 
-/** How much is in memory for each file that is fetched. */
+/** Buffer size for each file being fetched. */
 const FETCH_BYTES = 1 << 20;
 
-/** @returns a query for the rows */
+/** @returns a query that selects the rows */
 export async function receiveRows(connection: DuckDBConnection, read: ReadStage, run: StageRun, directory: string): Promise<string> {
   const { order, services, counts } = run;
   const pangu = await services.pangu();
@@ -52,10 +52,10 @@ export async function receiveRows(connection: DuckDBConnection, read: ReadStage,
 
 interface WhatToRead {
   source: ShuffleSource;
-  /** Whether an instance of that stage can have rows for this one. */
+  /** Whether this upstream instance can have rows for the reader. */
   instances(instance: number): boolean;
   partitions: number[];
-  /** DuckDB has chosen the partition of each row. */
+  /** Rows were partitioned by DuckDB's hash function. */
   isHashed?: boolean;
 }
 
@@ -68,7 +68,7 @@ function whatToRead({ stage: name, rows }: ReadStage, { plan, stage, order: { in
   return { source, instances: () => true, partitions: Array.from({ length: partitionsOf(sends, plan.partitions) }, (_, i) => i) };
 }
 
-/** While a cluster is upgraded, nodes can have different versions of DuckDB. Another one may have other hashes, and then rows that belong together would not meet. */
+/** During an upgrade, nodes can run different DuckDB versions. Their hashes may differ, which would send equal keys to different partitions. */
 async function refuseOtherVersion(connection: DuckDBConnection, stage: string, files: readonly StoredFile[]): Promise<void> {
   const found = await connection.runAndReadAll(
     `select split_part(created_by, ' ', 3) as other, version() as own from parquet_file_metadata(${listOf(files)}) where other <> own limit 1`,
@@ -80,7 +80,7 @@ async function refuseOtherVersion(connection: DuckDBConnection, stage: string, f
     );
 }
 
-/** Rows that no stage reads by partition are in one. */
+/** Output that no stage reads by partition is a single partition. */
 export const partitionsOf = (sends: QueryStage['sends'], partitions: number): number => (sends === undefined ? 1 : partitions);
 
 async function storeRun(file: PanguFile, { offset, length }: Run, path: string): Promise<void> {

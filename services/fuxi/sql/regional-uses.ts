@@ -1,6 +1,6 @@
 /**
- * A column such as `1.234,50` is text in its file. Compared, sorted or cast as text it gives wrong answers, so a query gets it as numbers. It stays text where the
- * query only passes it on, or works on its characters. A query that does that and also needs its numbers can't have both.
+ * How a query uses a column of locale-formatted numbers such as `1.234,50`. Comparing, sorting or casting them as text gives wrong answers, so the
+ * column becomes numeric. It stays text if the query only selects it or applies string functions. A query that needs both is refused.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from './database.ts';
@@ -10,17 +10,17 @@ export type Use = 'text' | 'numbers' | 'both';
 
 const TEXT_FUNCTION =
   /^(replace|regexp_\w+|translate|!?~~\*?|\w*like_escape|contains|starts_with|ends_with|prefix|suffix|(char_|str)?len(gth)?|substr(ing)?|left|right|split(_part)?|str(ing)?_split|lower|upper|strpos|position|instr|[lr]pad|reverse|concat(_ws)?|\|\||string_agg)$/;
-/** These need text, and hand it on nearly unchanged. So it still matters what is done with their result. */
+/** These functions take text and return it nearly unchanged, so the use of their result matters too. */
 const KEEPS_TEXT = /^[lr]?trim$/;
 const PLAIN_NUMBER = /^-?\d+(\.(\d{1,2}|\d{4,}))?$/;
 
-/** @param texts a query and its views @returns how they use the column with this name */
+/** @param texts a query and its views @returns a function that tells how they use a column */
 export async function regionalUses(connection: DuckDBConnection, texts: readonly string[]): Promise<(name: string) => Use> {
   const queries: Node[] = [];
   for (const text of texts) {
     const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(text)})::varchar`);
     const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: { node: Node }[] };
-    // A pivot can't be described.
+    // DuckDB can't serialise a pivot.
     queries.push(statements?.[0]?.node ?? { type: 'PIVOT' });
   }
   return (name) => useOf(nodesIn(queries), name.toLowerCase());
@@ -28,7 +28,7 @@ export async function regionalUses(connection: DuckDBConnection, texts: readonly
 
 function useOf(nodes: readonly Node[], name: string): Use {
   const names = new Set([name]);
-  /** The column, or nearly its text. */
+  /** Whether the node is the column, possibly wrapped in text-preserving functions. */
   const isColumn = (node: Node): boolean =>
     node.class === 'COLUMN_REF'
       ? names.has((node.column_names as string[]).at(-1)!.toLowerCase())
@@ -59,7 +59,7 @@ function useOf(nodes: readonly Node[], name: string): Use {
   return needsNumbers && !isRedefined ? 'both' : 'text';
 }
 
-/** The expressions directly below one. Those that only order it are left out. */
+/** The direct child expressions of a node, except subqueries, sort keys and window partitions. */
 function operandsOf(node: Node): Node[] {
   const below = (value: unknown): Node[] => {
     if (typeof value !== 'object' || value === null) return [];
@@ -94,14 +94,14 @@ const takesText = (node: Node): boolean =>
 
 const takesEither = (node: Node): boolean => node.function_name === 'count' || /^OPERATOR_IS_(NOT_)?NULL$/.test(String(node.type));
 
-/** These can reach a column without its name. */
+/** Constructs that can reference a column without naming it. */
 const hidesNames = (node: Node): boolean =>
   /^(POSITIONAL_REFERENCE|PIVOT|SHOW_REF)$/.test(String(node.type)) ||
   (node.class === 'STAR' && node.columns === true && Boolean(node.expr)) ||
   (node.class === 'FUNCTION' && operandsOf(node).some((operand) => operand.class === 'STAR')) ||
   ((node.column_name_alias ?? node.aliases ?? []) as string[]).length > 0;
 
-/** These compare values, and `1,5` equals `1,50` only as a number. */
+/** Constructs that compare values implicitly. `1,5` equals `1,50` only as a number. */
 const combinesRows = (node: Node): boolean =>
   /^(SET_OPERATION_NODE|DISTINCT_MODIFIER)$/.test(String(node.type)) ||
   node.class === 'SUBQUERY' ||

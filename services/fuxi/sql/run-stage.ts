@@ -1,10 +1,9 @@
 /**
- * The operator `query`: runs a stage of a query for one instance. The tables that its SQL names are files on the local disk, and so is its result at first. DuckDB can
- * read and write more than fits in memory there.
+ * The operator `query`: runs one instance of a query stage. Its input tables and its result are files on the local disk, so they can exceed memory.
  *
- * All readers of a stage must see the same rows, even if some of them read its output before it was lost, and others after it was made again. So the SQL must give the
- * same rows each time. A sum of floating-point numbers depends on their order, and `limit` too. That is why a stage with readers runs in one thread, and finds its input
- * in the same order each time. Functions such as `random` can't be in a stage; the planner sees to that.
+ * A stage must be deterministic: if its output is lost and recomputed, earlier and later readers must see the same rows. Floating-point sums and
+ * `limit` depend on row order, so a stage with downstream readers runs single-threaded and always reads its input in the same order. The planner
+ * keeps volatile functions such as `random` out of stages.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -24,7 +23,7 @@ import { deliverResult } from './deliver-result.ts';
 import { sendPartitions, storePartitions, writeSettings } from './send-rows.ts';
 import { makeStageTables } from './stage-tables.ts';
 
-/** What an instance of a stage knows. */
+/** The context of one instance of a stage. */
 export interface StageRun {
   plan: QueryPlan;
   stage: QueryStage;

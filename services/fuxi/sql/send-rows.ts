@@ -1,6 +1,6 @@
 /**
- * Gives the rows of a stage to those that read it. DuckDB writes a Parquet file for each partition. These are the runs of a shuffle file (core/shuffle-file.ts), so that
- * the output of an instance is one file, and is found, lost and made again like that of any other task.
+ * Writes the shuffle output of a stage. DuckDB writes one Parquet file per partition, and these become the runs of a shuffle file
+ * (core/shuffle-file.ts). So an instance's output is one file, located and recomputed like that of any other task.
  */
 import { open } from 'node:fs/promises';
 import type { DuckDBConnection } from '@duckdb/node-api';
@@ -14,18 +14,18 @@ import { runQuery } from './deliver-result.ts';
 import { partitionsOf } from './receive-rows.ts';
 
 const BLOCK_BYTES = 1 << 20;
-/** Half as many bytes as with `snappy`, for 5 % more time. Each of them passes through two processes and a disk. */
+/** Half the size of `snappy` for 5 % more time. Worthwhile, since every byte passes through two processes and a disk. */
 const COMPRESSION = 'compression zstd, compression_level 1';
-/** Its name in the paths that DuckDB chooses. */
+/** Name of the partition column, which appears in DuckDB's output paths. */
 const PARTITION = 'partition_of_row';
 
-/** DuckDB knows when its memory is full, but not how to write a Parquet file in less. So few rows wait to be written: rows of 2 KB still fit. */
+/** Rows buffered before a write. DuckDB's Parquet writer can't adapt to its memory limit; with this many, rows of 2 KB still fit. */
 const waitingRows = (memoryMiB: number): number => 128 * memoryMiB;
-/** More would be slow where rows go to many partitions. */
+/** Row group size. Larger groups would be slow with many partitions. */
 const rowsTogether = (memoryMiB: number, partitions: number): number =>
   Math.round(Math.min(waitingRows(memoryMiB), Math.max(2_048, (4 * waitingRows(memoryMiB)) / partitions)));
 
-/** For the database in which `storePartitions` runs. Each partition must be one file. */
+/** Settings for the database that runs `storePartitions`. They ensure one file per partition. */
 export const writeSettings = (memoryMiB: number, partitions: number): Record<string, string> => ({
   partitioned_write_flush_threshold: String(Math.max(waitingRows(memoryMiB), 256 * partitions)),
   partitioned_write_max_open_files: String(partitions),
@@ -38,7 +38,7 @@ interface StoredPartition {
   rows: number;
 }
 
-/** @param path of the file, or of a directory for several */
+/** @param path the output file, or a directory if rows are hash-partitioned */
 export async function storePartitions(
   connection: DuckDBConnection,
   { sql, sends }: QueryStage,

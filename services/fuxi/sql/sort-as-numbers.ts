@@ -1,6 +1,6 @@
 /**
- * A column with numbers in several spellings, such as 1.1 and 1.10, is text, but 9 still comes before 10.5. So where a query sorts by such a column, or takes its
- * largest value, the numbers decide.
+ * A column of inconsistently formatted numbers, such as 1.1 and 1.10, is text, but 9 must still sort before 10.5. So `order by`, `min` and `max` on
+ * such a column are rewritten to compare numerically.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { editExactly } from '../core/duckdb-json.ts';
@@ -9,7 +9,7 @@ import { type Fields, hasNumbersInText, type NamedTable, numbersInText } from '.
 
 type Columns = ReturnType<typeof numbersInText>;
 
-/** @returns the query as it should run */
+/** @returns the rewritten query */
 export async function sortedAsNumbers(connection: DuckDBConnection, sql: string, tables: readonly NamedTable[]): Promise<string> {
   if (!tables.some(({ columns }) => columns.some(hasNumbersInText)) || !/\b(order|max|min)\b/i.test(sql)) return sql;
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
@@ -22,15 +22,15 @@ export async function sortedAsNumbers(connection: DuckDBConnection, sql: string,
     (await connection.prepare(query)).destroySync();
     return query;
   } catch {
-    return sql; // it sorts by something that only has the name of the column
+    return sql; // the sort key only shares its name with the column
   }
 }
 
-/** @param selected what the query around it selects, to which `order by 2` refers */
+/** @param selected the select list of the enclosing query, to which `order by 2` refers */
 function withCasts(value: unknown, types: Columns, selected: readonly Fields[] = []): unknown {
   if (Array.isArray(value)) return value.map((item) => withCasts(item, types, selected));
   if (typeof value !== 'object' || value === null) return value;
-  // Within an expression, as in `rank() over (order by 1)`, a number is just that.
+  // Inside an expression, as in `rank() over (order by 1)`, a number is a constant and not an ordinal.
   if ('class' in value) selected = [];
   if ((value as Fields).type === 'SELECT_NODE') selected = (value as { select_list: Fields[] }).select_list;
   const node = Object.fromEntries(Object.entries(value).map(([key, field]) => [key, withCasts(field, types, selected)]));
@@ -38,13 +38,13 @@ function withCasts(value: unknown, types: Columns, selected: readonly Fields[] =
   return node.class === 'FUNCTION' ? byNumber(node, types) : node;
 }
 
-/** The column itself stays as a second key, because a computed column can have the same name, and no numbers. */
+/** The original stays as a second sort key, because a non-numeric computed column can have the same name. */
 function sortKeys(order: Fields, types: Columns, selected: readonly Fields[]): Fields[] {
   const byValue = withCast(order, types, selected);
   return byValue === order ? [order] : [byValue, order];
 }
 
-/** `max(p)` becomes `arg_max(p, try_cast(p as double))`, which gives the value as it is written. Without any number, `max(p)` itself counts. */
+/** Rewrites `max(p)` to `arg_max(p, try_cast(p as double))`, which keeps the formatting. Falls back to `max(p)` if no value is numeric. */
 function byNumber(call: Fields, types: Columns): Fields {
   const [column, ...others] = call.children as Fields[];
   const name = String(call.function_name);

@@ -1,6 +1,6 @@
 /**
- * The tables that a query reads: its input, and its side inputs. First each is there without rows, so that the query is checked before anything is fetched. Then
- * its rows are stored on the local disk, where DuckDB reads them with several threads and as often as the query needs.
+ * A table that a task's query reads: its input or a side input. It starts as a schema only, so that the query is checked before anything is fetched.
+ * `fill` then stores the rows on the local disk, where DuckDB can scan them in parallel and repeatedly.
  */
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
@@ -21,11 +21,10 @@ import { fromSpelling, unrounded } from './written-values.ts';
 export interface SourceTable {
   name: string;
   columns: TableColumn[];
-  /** Stores the rows, and makes the table. */
   fill(counts: InputCounts): Promise<void>;
 }
 
-/** @param plan with how the files are read; plans of older versions don't say it @returns undefined if no file has a column */
+/** @param plan has the inferred schema, unless an older version made it @returns undefined if no file has any column */
 export async function openTable(
   connection: DuckDBConnection,
   name: string,
@@ -69,7 +68,7 @@ export async function openTable(
     : await lookAtOwnFiles(pieces, format, facts.columns, directory);
   if (reading.columns.length === 0) {
     if (plan?.instances.length !== 1) return undefined;
-    // A day without data: the table is empty, and has the columns that the query expects.
+    // Empty input, such as a day without data: use an empty table with the columns that the query references.
     reading.columns = [...facts.columns, 'column0'].map((column) => ({ name: column, type: 'VARCHAR', also: 'DOUBLE' }));
   }
   const places = new Map(files.map((file, i) => [file, i]));
@@ -84,7 +83,7 @@ export async function openTable(
   return { name, columns: reading.columns, fill };
 }
 
-/** A cell without text is null. */
+/** An empty cell is null. */
 function storedColumn(column: TableColumn, place: number): string {
   const text = `nullif(${storedName(place)}, '')`;
   const value = column.written ? fromSpelling(text, column, column.written) : inOneSpelling(unrounded(text, column), column);

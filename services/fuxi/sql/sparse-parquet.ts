@@ -1,7 +1,4 @@
-/**
- * Parquet files as a table of which only the needed part is fetched. A Parquet file describes itself at its end. That is enough to plan a query, and to choose the
- * columns and row groups that it reads.
- */
+/** A table over Parquet files that fetches only the needed columns and row groups. The footers suffice to plan the query and choose them. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
 import type { TableColumn } from '../../tables/contract.ts';
@@ -18,34 +15,34 @@ import { refuseFiles } from './stored-files.ts';
 export interface SparseTable {
   name: string;
   columns: TableColumn[];
-  /** Finds out what a query needs of the files. */
+  /** Prunes the files to what the query reads. */
   choose(reads: TableReads): Promise<NeededParts>;
 }
 
-/** The smallest part of a table that has all rows and columns that a query needs. */
+/** The smallest part of a table that contains all rows and columns that a query needs. */
 export interface NeededParts {
   rowGroups: NeededGroup[];
   rows: number;
   bytes: number;
-  /** Fetches them, and makes the table. */
+  /** Fetches the parts and creates the view. */
   fetch(): Promise<void>;
-  /** Makes the table, but fetches no rows. */
+  /** Creates the view without fetching rows. */
   plan(): Promise<void>;
 }
 
 export interface NeededGroup {
-  /** Its place among the files of the table. */
+  /** Index of the file in the table. */
   file: number;
-  /** Its place in the file. */
+  /** Index of the row group in the file. */
   group: number;
-  /** Of the columns that are needed. */
+  /** Size of the needed columns. */
   bytes: number;
 }
 
 interface SparseOptions {
-  /** Of the query. They must stay as long as it reads the table. */
+  /** The query's local files. They must stay while it reads the table. */
   used: UsedFiles;
-  /** The only row groups that the table has: `[file index, first group, number of groups]`. @default all */
+  /** Restricts the table to these row groups: `[file index, first group, number of groups]`. @default all */
   rowGroups?: SplitsFile['instances'][number];
 }
 
@@ -109,16 +106,16 @@ export function sparseTable(
   };
 }
 
-/** Whether it can have rows that the query needs, as far as that is known before anything is fetched. */
+/** Whether the file can contain matching rows, judging by its partition and known value ranges. */
 function isNeeded({ partition, ranges }: ParquetFile, reads: TableReads): boolean {
   const own = inPartition(reads, partition);
   return ranges ? canHaveRows(ranges, own) : own.filters.length > 0;
 }
 
 interface NeededPiece extends ParquetPiece {
-  /** Of its file among those of the table. */
+  /** Index of the piece's file among the table's files. */
   place: number;
-  /** The places of columns in the file. */
+  /** Indexes of the needed columns in the file. */
   needed: number[];
 }
 

@@ -1,4 +1,4 @@
-/** Makes the tables that the SQL of a stage names: parts of files, and rows that other stages have sent. */
+/** Creates the tables that a stage's SQL references: file splits, and rows sent by upstream stages. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
@@ -49,7 +49,7 @@ export async function makeStageTables(connection: DuckDBConnection, run: StageRu
   }
 }
 
-/** A stage has short names for its tables. A failure must have the name that the query has. */
+/** A stage uses short aliases for its tables, but errors must use the name from the user's query. */
 const failingAs = (name: string, table: SourceTable): SourceTable => ({
   ...table,
   fill: (counts) =>

@@ -1,6 +1,6 @@
 /**
- * Empty files in the place of those of a table, for plans. If the files of a table lie in partitions, each partition has such a file too, with its values in the path,
- * as in `year=2026`. Then DuckDB leaves out those that a query does not need, also by conditions such as `day like '2026-01-%'`.
+ * Stub files: empty files that replace a table's files during planning. A partitioned table gets one per partition, with the values in its path, as
+ * in `year=2026`. DuckDB then prunes the partitions, even for conditions such as `day like '2026-01-%'`.
  */
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,9 +9,9 @@ import type { TableColumn } from '../../tables/contract.ts';
 import { quoted, quotedName } from './database.ts';
 
 export interface Partitions {
-  /** The columns whose value all rows of a partition have in common. */
+  /** The partition columns. */
   columns: readonly string[];
-  /** Of each partition, as texts that DuckDB can cast to the types of the columns. */
+  /** The values of each partition, as strings that DuckDB can cast to the column types. */
   values: readonly (readonly (string | null)[])[];
 }
 
@@ -19,21 +19,21 @@ export interface PlannedTable {
   name: string;
   columns: readonly Pick<TableColumn, 'name' | 'type'>[];
   partitions?: Partitions;
-  /** Of a view over the tables before it. It has no columns of its own. */
+  /** Set for a view over the preceding tables. A view has no `columns`. */
   query?: string;
 }
 
-/** Files can't have longer names. */
+/** Keeps directory names below the file system's limit. */
 const NAME_BYTES_MAX = 200;
 
-/** What DuckDB's plan calls the columns of a stand-in, whatever their names are. */
+/** A table's stub files. `names` maps the generated column names in DuckDB's plan to the real ones. */
 export interface StandIn {
-  /** One for each partition, or one for all. */
+  /** One per partition, or a single one if the table is not partitioned. */
   paths: string[];
   names: ReadonlyMap<string, string>;
 }
 
-/** Makes a table without rows. @param directory for its files */
+/** Creates an empty view of the table. @param directory where the stub files are written */
 export async function makeStandIn(connection: DuckDBConnection, table: PlannedTable, directory: string): Promise<StandIn> {
   const { name, columns, partitions = { columns: [], values: [] } } = table;
   const isDivided = partitions.values.length > 0 && partitions.values.every(areNames);
@@ -46,18 +46,18 @@ export async function makeStandIn(connection: DuckDBConnection, table: PlannedTa
   const paths = isDivided ? await linkPartitions(directory, partitions.values) : [file];
   const types = named.filter(({ as }) => as.startsWith('p')).map(({ as, type }) => `${as}: ${quoted(type)}`);
   const options = isDivided ? `hive_partitioning = true, hive_types = {${types.join(', ')}}` : 'hive_partitioning = false';
-  // Parquet has not all types.
+  // Parquet lacks some of DuckDB's types, so cast.
   const typed = named.map((column) => `cast(${column.as} as ${column.type}) as ${quotedName(column.name)}`);
   const rows = `read_parquet([${paths.map(quoted).join(', ')}], ${options})`;
   await connection.run(`create or replace temp view ${quotedName(name)} as select ${typed.join(', ')} from ${rows}`);
   return { paths, names: new Map(named.map((column) => [column.as, column.name])) };
 }
 
-/** DuckDB takes these texts for null. */
+/** Whether the values can be directory names. DuckDB would read the text "null" as null. */
 const areNames = (values: readonly (string | null)[]): boolean =>
   values.every((value) => value === null || (!/^null$/i.test(value) && encoded(value).length <= NAME_BYTES_MAX));
 
-/** All partitions lead to the same file. */
+/** Builds the partition directories from symlinks, so that all paths lead to the same empty file. */
 async function linkPartitions(directory: string, partitions: Partitions['values']): Promise<string[]> {
   const width = partitions[0]?.length ?? 0;
   for (let i = 0; i < width; i++) {

@@ -7,17 +7,17 @@ import type { Piece } from '../runner/input-files.ts';
 import type { InputCounts } from '../runner/parts.ts';
 import { TextTable } from './text-table.ts';
 
-/** Columns that can still be numbers if another number does not fit. */
+/** Numeric types, which can be widened to double if a number does not fit. */
 const NUMBERS = /^(BIGINT|DECIMAL|DOUBLE)/;
-/** The form of a file without any text. */
+/** The dialect assumed for an empty file. */
 const BLANK: CsvForm = { delimiter: '', skip: 0, header: false, columns: [0] };
-/** The most characters of a value that a message shows. */
+/** Values are truncated to this length in messages. */
 const VALUE_LENGTH_MAX = 60;
 
-/** The name of a column in the stored table, which has all of them as text. */
+/** A column's name in the stored table, where all columns are text. */
 export const storedName = (place: number): string => `c${place}`;
 
-/** Writes CSV files to a table that DuckDB reads. Each is read as planned. */
+/** Parses CSV files as planned and writes them to a local table that DuckDB reads. */
 export async function storeCsv(
   pieces: AsyncIterable<Piece>,
   columns: readonly TableColumn[],
@@ -46,7 +46,7 @@ export async function storeCsv(
   if (unlike.first !== undefined) throw new FuxiError('InputCorrupt', unlikeSamples(unlike.first, unlike.types, input));
 }
 
-/** Columns with a value that the samples of the plan didn't show. All of them are looked for, since the job will start again. */
+/** Columns with a value that doesn't fit the type inferred from samples. All are collected, because the job must be run again. */
 interface Unlike {
   first?: string;
   types: Record<string, string>;
@@ -58,8 +58,8 @@ class CsvFile {
   readonly #path: string;
   readonly #rows: CsvRows;
   readonly #width: number;
-  /** The table's columns that this file lacks: their indexes, and what they have instead. */
-  readonly #missing: (readonly [place: number, value: Uint8Array])[];
+  /** Table columns that this file lacks: the index, and the constant to fill in. */
+  readonly #missing: (readonly [columnIndex: number, value: Uint8Array])[];
   #skip: number;
 
   constructor(

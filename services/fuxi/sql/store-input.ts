@@ -1,4 +1,4 @@
-/** Writes the input of an instance to its local disk, where DuckDB reads it with several threads and as often as the query needs. */
+/** Writes an instance's input to the local disk, where DuckDB can scan it in parallel and repeatedly. */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import type { Piece } from '../runner/input-files.ts';
 import type { InputCounts } from '../runner/parts.ts';
 import { TextTable } from './text-table.ts';
 
-/** The event loop reports progress. */
+/** Yield to the event loop this often, so that progress gets reported. */
 const ROWS_PER_TURN = 1 << 16;
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
@@ -21,8 +21,8 @@ const LINES_BYTES = 1 << 16;
 type Pieces = AsyncIterable<Piece>;
 
 /**
- * A table with the column `lines`, in which each value has many. DuckDB splits them five times as fast as JavaScript. As in the records of other programs, a line
- * ends with `\n` or `\r\n`, and the last line of a file may lack it.
+ * Stores a table with the column `lines`, with many lines per value, since DuckDB splits them five times as fast as JavaScript. As for other
+ * programs, a line ends with `\n` or `\r\n`, which is optional at the end of a file.
  */
 export async function storeLines(pieces: Pieces, path: string, counts: InputCounts): Promise<void> {
   const table = new TextTable(path, ['lines']);
@@ -63,7 +63,7 @@ const withoutReturns = (lines: Uint8Array): Uint8Array =>
     'latin1',
   );
 
-/** A table with the columns `key` and `value`. */
+/** Stores a table with the columns `key` and `value`. */
 export async function storePairs(cursor: Cursor, path: string, counts: InputCounts): Promise<void> {
   const table = new TextTable(path, ['key', 'value']);
   while (cursor.next()) {
@@ -84,11 +84,11 @@ export interface StoredFile {
 
 export interface StoredFiles {
   files: StoredFile[];
-  /** An upper limit for the longest line, if that is longer than a block. */
+  /** Upper bound on the longest line, which matters if it spans blocks. */
   lineBytes: number;
 }
 
-/** The files as they are. Of JSON, a file can also be a part of a longer one. */
+/** Stores the files unchanged. A JSON file may be a split of a larger file. */
 export async function storeFiles(pieces: Pieces, format: string, directory: string, counts: InputCounts): Promise<StoredFiles> {
   const files: StoredFile[] = [];
   let fd: number | undefined;

@@ -1,18 +1,18 @@
-/** Files on the local disk, as DuckDB reads them. */
+/** SQL fragments for reading files on the local disk with DuckDB. */
 import { pathValue } from '../../tables/client.ts';
 import type { TableColumn } from '../../tables/contract.ts';
 import { FuxiError } from '../contract.ts';
 import { duckDbMessage, quoted, quotedName, withoutSql } from './database.ts';
 import type { StoredFile } from './store-input.ts';
 
-/** A column that the files lack. */
+/** SQL for an all-null column, in place of one that the files lack. */
 export const emptyColumn = ({ name, type }: TableColumn): string => `cast(null as ${type}) as ${quotedName(name)}`;
 
-/** @param value SQL for a value as it is written. @returns SQL for it as it is read */
+/** Normalises `12.0` to `12` in a text column of mixed numbers. @param value a SQL expression */
 export const inOneSpelling = (value: string, { type, isMixed }: TableColumn): string =>
   isMixed && type === 'VARCHAR' ? `regexp_replace(${value}, '^(-?(0|[1-9][0-9]*))\\.0+$', '\\1')` : value;
 
-/** Files that DuckDB can read together. If it read whole numbers together with doubles, it would make doubles of all, and long ids would change. */
+/** Groups files that DuckDB can read together. Reading integers together with doubles would convert all to doubles and corrupt long ids. */
 export function inGroups<File>(files: readonly File[], kindOf: (file: File) => string): File[][] {
   const groups = new Map<string, File[]>();
   for (const file of files) {
@@ -25,15 +25,15 @@ export function inGroups<File>(files: readonly File[], kindOf: (file: File) => s
 
 export const listOf = (files: readonly StoredFile[]): string => `[${files.map(({ path }) => quoted(path)).join(', ')}]`;
 
-/** SQL for a value that each file has for all of its rows. @param values in the order of `listOf` */
+/** SQL for a per-file constant. @param values in the order of `listOf` */
 export const byFile = (values: readonly (string | number | null)[]): string =>
   `[${values.map((value) => (typeof value === 'string' ? quoted(value) : value)).join(', ')}][file_index::bigint + 1]`;
 
-/** The value of a column that is in the paths of the files. */
+/** SQL for a column whose value comes from the file's path. */
 export const ofPath = ({ name, type }: TableColumn, files: readonly StoredFile[]): string =>
   `cast(${byFile(files.map(({ source }) => pathValue(source, name)))} as ${type})`;
 
-/** Names the file as the user knows it. */
+/** Rethrows DuckDB's error with the file's original path instead of the local one. */
 export function refuseFiles(error: unknown, files: readonly StoredFile[]): never {
   const message = withoutSql(duckDbMessage(error));
   if (message.startsWith('Out of Memory')) throw outOfMemory(message, error);

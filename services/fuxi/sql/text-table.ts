@@ -1,6 +1,4 @@
-/**
- * A table of text columns in a local file, which DuckDB reads (see core/parquet.ts). It takes only UTF-8, so other bytes are read as Windows-1252.
- */
+/** Writes a local Parquet file of text columns (see core/parquet.ts). DuckDB accepts only UTF-8, so other bytes are decoded as Windows-1252. */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { textOfBytes } from '../../tables/client.ts';
@@ -8,7 +6,7 @@ import { copyBytes } from '../core/bytes.ts';
 import { allocate, grown } from '../core/memory.ts';
 import { PARQUET_MARK, pageHeader, parquetFooter, type RowGroup } from '../core/parquet.ts';
 
-/** DuckDB's threads each read a group. A larger one needs more memory, a smaller one more time. */
+/** Row group size. Each DuckDB thread reads one group: larger ones need more memory, smaller ones more time. */
 const GROUP_BYTES = 4 << 20;
 /** The longest value that is copied in a loop. The native functions are faster for longer ones. */
 const LOOP_BYTES_MAX = 256;

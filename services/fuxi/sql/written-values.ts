@@ -2,11 +2,11 @@ import { numberPattern } from '../../tables/client.ts';
 import type { NumberSpelling, Spelling, TableColumn } from '../../tables/contract.ts';
 import { quoted } from './database.ts';
 
-/** A double holds all numbers of so many digits. */
+/** A double represents every number of this many digits exactly. */
 const DOUBLE_DIGITS = 15;
 const WHOLE = /^u?(tiny|small|big|huge)?int/i;
 
-/** @param text SQL for a value as it is written. @returns SQL for the date or number. It fails for a value in another spelling */
+/** @param text SQL for the raw text. @returns SQL that parses it as a date or number, and fails for any other format */
 export function fromSpelling(text: string, column: TableColumn, spelling: Spelling): string {
   const value = `trim(${text})`;
   const [read, wanted] =
@@ -31,7 +31,7 @@ function numberIn(value: string, { type, isGiven }: TableColumn, spelling: Numbe
   return `case when regexp_full_match(${value}, ${quoted(numberPattern(spelling, fraction))})${fits} then ${plain} end`;
 }
 
-/** DuckDB would round 7.5 if its column is given a type of whole numbers. */
+/** Rejects a value such as 7.5 in a column declared as integer, which DuckDB would round. */
 export function unrounded(text: string, { name, type, isGiven }: TableColumn): string {
   if (!isGiven || !/^(u?\w*int\d*|u?integer)$/i.test(type)) return text;
   return `case when regexp_matches(${text}, '\\.[0-9]*[1-9]') then error(${quoted(`column ${name}: `)} || ${text} || ${quoted(` is no ${type}`)}) else ${text} end`;

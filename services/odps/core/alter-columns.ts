@@ -1,7 +1,7 @@
 import { SqlError } from '../contract.ts';
 import { findColumn, keyOf, type TableColumn } from './table-columns.ts';
 
-/** Changes the columns of a table. Files stay as they are: one that lacks a column has nulls there. @param past all that the table has had */
+/** Changes a table's columns. Files are not rewritten: a missing column reads as null. @param past all columns that the table ever had */
 export type Alteration = (columns: readonly TableColumn[], past: readonly TableColumn[]) => TableColumn[];
 
 export const addColumn =

@@ -2,7 +2,7 @@
 import type { FileFormat } from './format-of-name.ts';
 import type { FileReading } from './read-file-options.ts';
 
-/** A part of the text of a statement: a query or an expression. DuckDB's parser checks it. */
+/** A span of the statement's text that holds a query or an expression. DuckDB's parser checks it. */
 export interface Part {
   readonly start: number;
   readonly end: number;
@@ -14,7 +14,7 @@ export interface ColumnDefinition {
   isRequired: boolean;
 }
 
-/** A column by which a table is partitioned. Without a value, the rows say it. */
+/** An entry of a `partition (…)` clause. Without a value, it is a dynamic partition, taken from the rows. */
 export interface PartitionChoice {
   column: string;
   value?: Part;
@@ -24,9 +24,9 @@ export interface PartitionChoice {
 export interface CopyTarget {
   path: string;
   format: FileFormat;
-  /** A file that is there may be replaced. */
+  /** An existing file may be replaced. */
   overwrites: boolean;
-  /** Of DuckDB. */
+  /** COPY options passed to DuckDB. */
   options: [name: string, value: string][];
 }
 
@@ -40,7 +40,7 @@ export interface FunctionDefinition {
   isStrict: boolean;
 }
 
-/** Names of tables and functions are in lower case. */
+/** A parsed DDL or DML statement. Table and function names are lowercase. `isLenient` means `if exists` or `if not exists`. */
 export type Change =
   | { kind: 'create table'; table: string; isLenient: boolean; columns: ColumnDefinition[]; partitionedBy: string[] }
   | { kind: 'create table as'; table: string; isLenient: boolean; partitionedBy: string[]; query: Part }
@@ -52,7 +52,7 @@ export type Change =
       columns?: string[];
       isByName: boolean;
       query: Part;
-      /** If the query is only `values (…), (…)`. */
+      /** Set if the query is only `values (…), (…)`. */
       rows?: Part[][];
     }
   | { kind: 'create index'; table: string }

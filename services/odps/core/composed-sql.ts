@@ -2,8 +2,8 @@ import { SqlError } from '../contract.ts';
 import type { Part } from './change.ts';
 
 /**
- * A query made of parts of a statement, such as the condition of `delete from t where …`. A part stands in brackets of ours. It can't leave them, because
- * `TokenReader.part` ends where a bracket closes that the part has not opened.
+ * A generated query that embeds parts of the user's statement, such as the condition of `delete from t where …`. Parts are wrapped in parentheses and
+ * can't escape them, because `TokenReader.part` stops at an unmatched closing one.
  */
 export class ComposedSql {
   readonly #original: string;
@@ -23,11 +23,11 @@ export class ComposedSql {
     return this;
   }
 
-  /** Shows a mistake at its place in the statement. */
+  /** Maps an error's position back to the original statement. */
   relocated(error: unknown): unknown {
     if (!(error instanceof SqlError) || typeof error.details.position !== 'number') return error;
     const { position, ...details } = error.details;
-    // People and DuckDB count characters, and strings count the two halves of some of them.
+    // DuckDB's positions count code points, but string offsets count UTF-16 units.
     const offset = [...this.sql].slice(0, Number(position) - 1).join('').length;
     const part = this.#parts.find(({ at, start, end }) => at <= offset && offset <= at + end - start);
     const place = part ? { position: [...this.#original.slice(0, part.start + offset - part.at)].length + 1 } : {};

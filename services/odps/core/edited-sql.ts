@@ -7,7 +7,7 @@ export interface Edit {
   readonly text: string;
 }
 
-/** A part of a statement, with edits. Errors in the edited text can be shown at their place in the original. */
+/** A span of a statement with edits applied. Error positions in the edited text can be mapped back to the original. */
 export class EditedSql {
   readonly sql: string;
   readonly #original: string;
@@ -18,7 +18,7 @@ export class EditedSql {
   constructor(original: string, start: number, end: number, edits: readonly Edit[]) {
     let at = start;
     let sql = '';
-    // What is only put in comes before what takes the place of a text.
+    // At the same offset, insertions come before replacements.
     const sorted = edits.toSorted((a, b) => a.start - b.start || a.end - b.end);
     for (const edit of sorted) {
       sql += original.slice(at, edit.start) + edit.text;
@@ -30,7 +30,7 @@ export class EditedSql {
     this.#edits = sorted;
   }
 
-  /** The same error with its place in the original. Places count characters, from 1. */
+  /** Maps an error's position (1-based, in code points) back to the original. */
   relocated(error: SqlError): SqlError {
     const { position } = error.details as { position?: number };
     if (position === undefined) return error;
@@ -39,7 +39,7 @@ export class EditedSql {
     return new SqlError(error.code, error.reason, { details });
   }
 
-  /** Of an offset in `sql`. A place in an edit is that where the edit begins. */
+  /** Maps an offset in `sql` to the original. An offset inside an edit maps to the edit's start. */
   originalOffset(offset: number): number {
     let moved = this.#from;
     for (const { start, end, text } of this.#edits) {

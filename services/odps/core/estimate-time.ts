@@ -1,12 +1,12 @@
-/** A rough estimate of the time that a query takes, from the bytes that it reads. It knows nothing of joins that make many rows, or of slow functions. */
+/** Roughly estimates a query's run time from the bytes that it reads. It ignores joins that multiply rows, and slow functions. */
 import { quantity } from '../../base/units.ts';
 
-/** Rough values for one processor, on the slow side. */
+/** Conservative throughput of one CPU. */
 const BYTES_PER_SECOND = { parquet: 60e6, csv: 50e6, json: 50e6, lines: 50e6 };
-/** To start the instances of a stage. */
+/** Startup time of a stage. */
 const STAGE_SECONDS = 1;
 
-/** @param job if the query runs as one */
+/** @param job set if the query runs as a job */
 export function estimateTime(
   read: readonly { format: keyof typeof BYTES_PER_SECOND; bytes: number }[],
   job?: { partitions: number; stages: readonly unknown[] },

@@ -9,7 +9,7 @@ const FORMATS: Readonly<Record<string, FileFormat>> = {
 };
 const PACKED = /\.(gz|zst|bz2)$/i;
 
-/** The format of a file by its name. All that is neither JSON nor Parquet is text with columns, as jobs write it by default. */
+/** Guesses a file's format from its name. The default is delimited text, which jobs write by default. */
 export function formatOfName(path: string): FileFormat {
   const name = path.replace(PACKED, '').toLowerCase();
   return FORMATS[name.slice(name.lastIndexOf('.') + 1)] ?? 'csv';

@@ -9,7 +9,7 @@ interface Shape {
   partitionedBy: number[];
 }
 
-/** The columns of a table that the query of an insert gives, in its order. @param query the names of its columns. Errors: InvalidSql. */
+/** The target columns of an insert, in the order of the query's columns. @param query the query's column names. Errors: InvalidSql. */
 export function givenColumns(
   table: Shape,
   { columns, partition = [], isByName }: Pick<ChangeOf<'insert'>, 'columns' | 'partition' | 'isByName'>,
@@ -30,17 +30,17 @@ export function givenColumns(
   return given;
 }
 
-/** Errors: InvalidSql if there is none. */
+/** Errors: InvalidSql if the table has no such column. */
 export const namedColumn = ({ name: table, columns }: Pick<Shape, 'name' | 'columns'>, name: string): TableColumn =>
   findColumn(columns, name) ?? refuse(`the table ${table} has no column ${name}`, UNDEFINED_COLUMN);
 
-/** @param columns that get values. Errors: InvalidSql if one is there twice. */
+/** @param columns the assigned columns. Errors: InvalidSql if one appears twice. */
 export function refuseTwice(columns: readonly TableColumn[]): void {
   const twice = columns.find((column, i) => columns.indexOf(column) < i);
   if (twice) refuse(`the column ${twice.name} gets two values`);
 }
 
-/** Where a statement names partitions, their columns come last, as in Hive. Those that it names follow each other in the written order. */
+/** With a `partition` clause, partition columns come last, as in Hive. Columns named in the clause follow the clause's order. */
 function expectedColumns(
   { columns, partitionedBy }: Shape,
   inClause: readonly TableColumn[],

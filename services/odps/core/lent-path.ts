@@ -1,16 +1,16 @@
 /**
- * Files that clients lend to a query. Each loan has a directory with a secret name, which only the client gets. So whoever knows the path may read it, and nobody can
- * find it with a wildcard.
+ * Holds files that clients upload ("lend") for their queries. Each upload has a directory with a secret name, which only the client learns. Knowing
+ * the path grants read access, and wildcards can't discover it.
  */
 export const LENT_DIRECTORY = '/.odps/lent';
 
 /** @param secret 16 random bytes in hexadecimal */
 export const lentDirectory = (cluster: string, secret: string): string => `pangu://${cluster}${LENT_DIRECTORY}/${secret}`;
 
-/** Wildcards can only stand for names of files. */
+/** Wildcards may appear only in the file name, not in the secret. */
 const WITHIN = /^[0-9a-f]{32}\/[^/]+$/;
 
-/** @param path as it stands in a query */
+/** @param path as written in the query */
 export function isLent(cluster: string, path: string): boolean {
   const before = lentDirectory(cluster, '');
   return path.startsWith(before) && WITHIN.test(path.slice(before.length));

@@ -1,24 +1,24 @@
-/** `ots.carts` is the table `carts` of OTS, unless the catalogue has a table of that name. SQL does not tell capitals from small letters, but OTS does. */
+/** `ots.carts` is the OTS table `carts`, unless the catalogue has a table of that name. SQL is case-insensitive, but OTS is not. */
 import { SqlError } from '../contract.ts';
 
 export const OTS_SCHEMA = 'ots';
 const PREFIX = `${OTS_SCHEMA}.`;
 
-/** @param name in the catalogue */
+/** @param name a schema-qualified table name */
 export const isOtsName = (name: string): boolean => name.startsWith(PREFIX);
 
-/** Where a statement names what may be a table of OTS. */
+/** A table name in a statement that may refer to an OTS table. */
 export interface OtsName {
-  /** In the query: with the schema, and in lower case. */
+  /** Schema-qualified and lowercase, as used in the query. */
   name: string;
-  /** Without the schema, and with its capitals. */
+  /** Without the schema, in the original case. */
   written: string;
 }
 
-/** @param written with the schema */
+/** @param written the schema-qualified name */
 export const otsName = (written: string): OtsName => ({ name: written.toLowerCase(), written: written.slice(PREFIX.length) });
 
-/** The table that is spelled so, or else the only one that differs in capitals. Errors: InvalidSql, if there are several. */
+/** Picks the exact match, or else the only case-insensitive match. Errors: InvalidSql if there are several. */
 export function chooseOtsTable(written: string, tables: readonly string[], mayRead: (table: string) => boolean): string | undefined {
   if (tables.includes(written)) return written;
   const alike = tables.filter((table) => table.toLowerCase() === written.toLowerCase() && mayRead(table));

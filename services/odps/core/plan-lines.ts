@@ -1,4 +1,4 @@
-/** A step of DuckDB's plan, as `explain (format json)` gives it. Those of `analyze` have what was seen. */
+/** An operator of DuckDB's plan, from `explain (format json)`. The `operator_` fields are measurements from `explain analyze`. */
 export interface PlanStep {
   name?: string;
   operator_name?: string;
@@ -9,10 +9,10 @@ export interface PlanStep {
   children: readonly PlanStep[];
 }
 
-/** They name the step itself, or files that only this process knows. */
+/** These keys repeat the operator's name or row estimate, or name files local to this process. */
 const LEFT_OUT = new Set(['Function', 'Total Files Read', 'Filename(s)', 'Estimated Cardinality', 'Text']);
 
-/** One line for each step. What a step reads is below it, further to the right. */
+/** Formats a plan with one line per operator, and its inputs indented below it. */
 export function planLines(steps: readonly PlanStep[], depth = 0): string[] {
   return steps.flatMap((step) => {
     const { name, operator_name: seen = name ?? '', extra_info: info, children } = step;

@@ -1,19 +1,19 @@
 /**
- * The three sizes of a query, by the bytes that it reads. A small one runs in the service. A middle one runs as one task beside its files, which saves the exchange of
- * rows. A large one is cut into stages that many instances run.
+ * Size classes of a query, by bytes read. A small query runs in the service. A middle one runs as a single task near its files, which avoids a
+ * shuffle. A large one is split into stages with many instances.
  */
 export type QuerySize = 'small' | 'middle' | 'large';
 
-/** Beyond so many times the limit of the service, the processors of several nodes save more time than stages cost. */
+/** Above this multiple of the service's limit, the CPUs of several nodes save more time than stages cost. */
 const MIDDLE_FACTOR = 2;
 
-/** @param smallBytesMax the limit of the service */
+/** @param smallBytesMax the most that a query may read in the service */
 export const sizeOf = (bytes: number, smallBytesMax: number): QuerySize =>
   bytes <= smallBytesMax ? 'small' : bytes <= MIDDLE_FACTOR * smallBytesMax ? 'middle' : 'large';
 
-/** How much of its tables each instance should read. */
+/** Target input size per instance. */
 export const PART_BYTES = 256 << 20;
-/** A large query uses some instances, even if it is only large because it needs much memory. */
+/** A large query gets at least this many instances, even if it is large only because it needs much memory. */
 export const LARGE_PARTITIONS_MIN = 4;
 const PARTITIONS_MAX = 64;
 
