@@ -1,4 +1,4 @@
-/** One line for each metric of a service (see metrics.ts). Pure, so that dashboards and workflows can read the declarations. */
+/** Helpers that declare a metric in one line (see metrics.ts). Pure, so that dashboards and workflows can import the declarations. */
 type Name = `feitian_${string}`;
 
 const declare =

@@ -1,14 +1,14 @@
-/** In cgroup v2, a group other than the system's root has either processes or controllers for its children. */
+/** In cgroup v2, a non-root cgroup can either contain processes or enable controllers for its children, but not both. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export const CONTROLLERS = ['cpu', 'memory', 'pids'];
-/** The child that takes the processes of a group. */
+/** Name of the child cgroup that receives the processes of its parent. */
 export const LEAF_GROUP = 'rest';
-/** A process may start another one while the others are moved. */
+/** Maximum number of attempts, because a process may fork while the processes are being moved. */
 const ROUNDS_MAX = 5;
 
-/** Gives CONTROLLERS to the children of a group. Its own processes move to LEAF_GROUP if they are in the way. */
+/** Enables CONTROLLERS for the children of a cgroup. If the cgroup has processes of its own, they are moved to LEAF_GROUP. */
 export async function enableControllers(directory: string): Promise<void> {
   for (let round = 1; ; round++) {
     try {
@@ -19,6 +19,6 @@ export async function enableControllers(directory: string): Promise<void> {
     const leaf = join(directory, LEAF_GROUP);
     await mkdir(leaf, { recursive: true });
     const pids = (await readFile(join(directory, 'cgroup.procs'), 'utf8')).split('\n').filter(Boolean);
-    for (const pid of pids) await writeFile(join(leaf, 'cgroup.procs'), pid).catch(() => {}); // it may have ended
+    for (const pid of pids) await writeFile(join(leaf, 'cgroup.procs'), pid).catch(() => {}); // the process may have exited
   }
 }

@@ -5,7 +5,7 @@
  */
 export class FeitianError<Code extends string = string> extends Error {
   readonly code: Code;
-  /** Facts that a program can evaluate (JSON values only). The message has the information for people. */
+  /** Machine-readable details (JSON values only). The message is for people. */
   readonly details: Readonly<Record<string, unknown>>;
 
   constructor(code: Code, message: string, options: { cause?: unknown; details?: Record<string, unknown> } = {}) {
@@ -41,7 +41,7 @@ export function reasonOf(error: unknown): string {
   return error instanceof FeitianError ? error.reason : messageOf(error);
 }
 
-/** For `catch`: an error with this code gives undefined, and any other is thrown again. */
+/** Returns a `catch` handler that turns an error with this code into undefined, and rethrows any other error. */
 export function unless(code: string): (error: unknown) => undefined {
   return (error) => {
     if (!hasCode(error, code)) throw error;

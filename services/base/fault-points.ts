@@ -1,7 +1,6 @@
 /**
- * Named points in the code at which a test can stop a process, to check how the others react if it dies exactly there. Only tests enable them
- * (test/helpers/run-role.ts).
- * Otherwise a point costs only a comparison.
+ * Named points in the code at which a test can stop a process, to check how the cluster reacts to a crash exactly there. Only tests enable them
+ * (test/helpers/run-role.ts). Otherwise a fault point costs only a comparison.
  */
 let armed: { name: string; reached: () => void } | undefined;
 

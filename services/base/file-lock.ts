@@ -1,10 +1,10 @@
 /**
- * A lock between the processes of one machine: a file that names the process that holds it.
+ * A lock between the processes of one host: a file that names the process that holds it.
  *
- * The file is created with `link`, which succeeds for only one process. A killed holder leaves its file behind. If two processes find such a file, they must
- * not both remove it, because the second would remove the new lock of the first. So a process first takes a second lock, whose name is derived from the
- * contents of the stale file. It then checks the file again and renames its own file over it. If a process is killed at that moment, it leaves a stale lock
- * of the same kind, which is replaced in the same way.
+ * The file is created with `link`, which succeeds for only one process. A killed holder leaves its file behind. If two processes find such a file,
+ * they must not both remove it, because the second would remove the new lock of the first. So a process first takes a second lock, whose name is
+ * derived from the contents of the stale file. It then checks the file again and renames its own file over it. A process that is killed during these
+ * steps leaves a stale second lock, which is replaced in the same way.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { link, readFile, rename, rm, writeFile } from 'node:fs/promises';
@@ -44,7 +44,7 @@ async function livingHolder(text: string): Promise<ProcessIdentity | undefined> 
   return holder && (await isSameProcess(holder.pid, holder.startTime)) ? holder : undefined;
 }
 
-/** Nuwa servers of version 0.1 wrote `<pid> <start>`, where the start was only the last part of the present start time. */
+/** Parses the lock format of Nuwa 0.1, `<pid> <start>`, where `<start>` is only the last part of the current start time format. */
 async function oldHolder(text: string): Promise<ProcessIdentity | undefined> {
   const [, pid, start] = /^(\d+) (.+)$/.exec(text) ?? [];
   const startTime = await processStartTime(Number(pid));

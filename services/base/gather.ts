@@ -1,12 +1,12 @@
 /**
  * Combines calls into batches, like a database that commits several transactions with one sync. Calls in the same tick of the event loop form one batch.
- * While `atOnce` batches are running, further calls wait and form the next batch. So a single call is never delayed, and under load the cost per call
+ * While `concurrency` batches are running, further calls wait and form the next batch. So a single call is never delayed, and under load the cost per call
  * decreases.
  */
 export interface GatherOptions<Item, Result> {
   /** Processes one batch. Returns one result per item, in the same order. */
   work(items: Item[]): Promise<Result[]>;
-  /** Called for each item of a failed batch, because it is unknown which item caused the error. */
+  /** Fallback for each item of a failed batch, because it is unknown which item caused the error. */
   alone(item: Item, error: unknown): Promise<Result>;
   atOnce: number;
   /** Maximum number of items in a batch. */

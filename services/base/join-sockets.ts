@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
 
 /**
- * Passes on what each side sends, no faster than the other one reads it. Each side may finish sending before the other. One that ends before it has sent and got
- * everything takes the other with it. `cut` ends such a connection. Errors: none.
+ * Pipes two sockets into each other, with backpressure and half-close. If one side closes before both of its directions have finished, `cut` is
+ * called to abort the other side. Socket errors are ignored.
  */
 export function joinSockets<Side extends Duplex>(near: Side, far: Side, cut: (side: Side) => void): void {
   near.pipe(far).pipe(near);

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { tmpdir } from 'node:os';
 
-/** systemd deletes what was not used in /tmp for 10 days, and macOS after 3. */
+/** systemd deletes files in /tmp that were not accessed for 10 days, and macOS after 3 days. */
 const TOUCH_EVERY_MS = 6 * 3_600_000;
 
 const kept = new Set<string>();
@@ -10,8 +10,8 @@ const isTemporary = (path: string): boolean =>
   [tmpdir(), '/tmp', '/private/tmp', '/var/tmp'].some((directory) => path.startsWith(`${directory}/`));
 
 /**
- * Protects a file or a tree from the cleaners of temporary directories while this process lives, by setting its access times now and every few hours. Does
- * nothing for a path elsewhere.
+ * Protects a file or a tree from tmp cleaners while this process lives, by updating its access times immediately and every few hours. Does nothing
+ * for a path outside the temporary directories.
  */
 export function keepFresh(path: string): void {
   if (!isTemporary(path) || kept.has(path)) return;

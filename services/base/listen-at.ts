@@ -3,13 +3,13 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { reachableHost } from './reachable-host.ts';
 
-/** The process before closes its port as soon as it is told to stop. Meanwhile clients are refused, so look often: an attempt takes 0.1 ms. */
+/** Short, because clients are refused between the old process closing its port and this one binding it. An attempt takes 0.1 ms. */
 const LOOK_MS = 1;
 const PORT_MS_MAX = 10_000;
 
 /**
- * Listens at `host:port`. With `onPortTaken`, waits up to 10 s for a port that is in use, and calls it once when that begins.
- * @returns the address for clients. Rejects if the port is in use
+ * Listens at `host:port`. Rejects if the port is in use. With `onPortTaken`, it first calls that once and retries for up to 10 s.
+ * @returns the address for clients
  */
 export async function listenAt(server: Server, listen: string, onPortTaken?: () => void): Promise<string> {
   const colon = listen.lastIndexOf(':');
@@ -31,7 +31,7 @@ export async function listenAt(server: Server, listen: string, onPortTaken?: () 
   }
 }
 
-/** At every address of this machine. */
+/** Whether the port can be bound on all interfaces of this host. */
 export function isPortFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

@@ -13,10 +13,10 @@ export function createLogger(
   return pino({ level, base: { pid: process.pid, ...fields }, timestamp: pino.stdTimeFunctions.isoTime, serializers }, writer);
 }
 
-/** Standard output for a process that must go on while its disk hangs. Lines wait in memory meanwhile, and are dropped when that is full. */
+/** Non-blocking stdout, for a process that must survive a hung disk. Lines are buffered, and dropped when the buffer is full. */
 export const createWriter = (): DestinationStream => pino.destination({ sync: false, maxLength: 16 * 1_048_576 }).on('error', () => {});
 
-/** `given`: FEITIAN_LOG_LEVEL. Container setups often pass variables without a value. */
+/** Parses FEITIAN_LOG_LEVEL. An empty value means `info`, because container setups often pass empty variables. */
 export function levelOf(given: string | undefined): string {
   const level = given?.toLowerCase() || 'info';
   if (level === 'silent' || level in pino.levels.values) return level;

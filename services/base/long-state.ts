@@ -1,10 +1,10 @@
 /**
- * What the states of all long work have in common, such as a backup or the balancing of disks: the phase, whether it is paused, a message, and when it began and
- * ended. It is plain data that a workflow updates.
+ * Base class for the workflow state of long-running work, such as a backup or disk balancing: the phase, whether it is paused, a message, and the
+ * start and end times.
  */
 export class LongState<Phase extends string> {
   paused = false;
-  /** Bytes or objects per second. Undefined: no limit, or that of the cluster. */
+  /** Rate limit in bytes or objects per second. Undefined means no limit, or the cluster's default. */
   rate: number | undefined;
   message = '';
   #phase: Phase;
@@ -20,7 +20,7 @@ export class LongState<Phase extends string> {
     return this.paused && !this.over ? 'paused' : this.#phase;
   }
 
-  /** What is done, or is to be done after the pause. */
+  /** The current phase, ignoring a pause. */
   get unpausedPhase(): Phase {
     return this.#phase;
   }
@@ -39,7 +39,7 @@ export class LongState<Phase extends string> {
     this.#finishedAtMs = nowMs;
   }
 
-  /** For the answer to the query `progress`. */
+  /** Start and end times, as the query `progress` reports them. */
   get times(): { startedAtMs: number; finishedAtMs?: number } {
     return { startedAtMs: this.#startedAtMs, ...(this.#finishedAtMs === undefined ? {} : { finishedAtMs: this.#finishedAtMs }) };
   }

@@ -19,7 +19,7 @@ export interface LoopOptions {
   firstMs?: number;
   /** Stops the loop when it aborts. */
   signal?: AbortSignal;
-  /** Recognizes failures that end by themselves, such as those of a database that restarts. They are logged as information. @default none */
+  /** Recognizes transient failures, such as a database restart. They are logged at level info. @default none */
   isPassing?(error: unknown): boolean;
   clock: Clock;
   log: Logger;
@@ -27,7 +27,7 @@ export interface LoopOptions {
   round(signal: AbortSignal): Promise<void> | Promise<number>;
 }
 
-/** The pause of a loop that has nothing to do until somebody wakes it. */
+/** The interval for a loop that has nothing to do until `wake` is called. */
 export const UNTIL_WOKEN_MS = 3_600_000;
 
 /** Runs background work in rounds, one after the other. A failed round is logged and does not end the loop. */

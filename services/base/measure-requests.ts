@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Counter, Histogram } from 'prom-client';
 
-/** What an endpoint reports of its requests. */
+/** The request metrics of an HTTP endpoint. */
 export interface RequestMetrics {
   readonly requests: Counter<'action' | 'status'>;
   readonly requestSeconds: Histogram<'action'>;
@@ -10,17 +10,17 @@ export interface RequestMetrics {
   readonly sentBytes: Counter;
 }
 
-/** What is known of a request that is under way. Its handler sets `action`, such as `s3:GetObject`, once it has found out. */
+/** Labels of a request in flight. The handler sets `action`, such as `s3:GetObject`, once it has parsed the request. */
 export interface Measured {
   action?: string | undefined;
 }
 
-/** Requests that ask for no known action. */
+/** Label value for requests without a known action. */
 const OTHER = 'other';
 
-/** Counts and times requests. Call the result when a request begins. */
+/** Counts and times HTTP requests. Call the returned function at the start of each request. */
 export function measureRequests(metrics: RequestMetrics): (message: IncomingMessage, response: ServerResponse) => Measured {
-  // So that the first failure already is an increase.
+  // Initialize the series to 0, so that Prometheus sees the first failure as an increase.
   metrics.requests.inc({ action: OTHER, status: '5xx' }, 0);
   /** Bytes of each connection that were counted already. */
   const counted = new WeakMap<Socket, { read: number; written: number }>();
@@ -28,7 +28,7 @@ export function measureRequests(metrics: RequestMetrics): (message: IncomingMess
     const startedMs = performance.now();
     const measured: Measured = {};
     response.once('close', () => {
-      // Without the name of the service, which the metric has already.
+      // Strip the service prefix, which is already in the metric's name.
       const action = measured.action?.replace(/^\w+:/, '') ?? OTHER;
       metrics.requests.inc({ action, status: statusClass(response.writableFinished ? response.statusCode : undefined) });
       metrics.requestSeconds.observe({ action }, (performance.now() - startedMs) / 1_000);
@@ -41,5 +41,5 @@ export function measureRequests(metrics: RequestMetrics): (message: IncomingMess
   };
 }
 
-/** `2xx` and so on, or `cut` if the client got no complete answer. */
+/** The status label: `2xx` and so on, or `cut` if the client got no complete response. */
 export const statusClass = (status: number | undefined): string => (status === undefined ? 'cut' : `${Math.floor(status / 100)}xx`);

@@ -32,8 +32,8 @@ export type Metrics<S extends MetricSpecs> = { readonly [Name in keyof S]: Metri
 /** The metrics of this process, for all its roles. */
 export const processRegistry = new Registry();
 /**
- * Measuring the event loop wakes an idle process each time, and a machine may run dozens of processes. At the library's default of 10 ms this alone costs
- * 0.2% of a core per process.
+ * Measuring event loop lag wakes an idle process for each sample, and a host may run dozens of processes. At the library's default of 10 ms this
+ * alone costs 0.2% of a core per process.
  */
 collectDefaultMetrics({ register: processRegistry, eventLoopMonitoringPrecision: 50 });
 
@@ -63,8 +63,8 @@ interface Told<Label extends string> {
 const tellers = new WeakMap<object, Set<Tell<string>>>();
 
 /**
- * Computes the values of a metric only when it is scraped, so that values which are known anyway cost nothing in between.
- * Several sources can report the same metric; values with the same labels are added up. @returns a function that removes the source.
+ * Registers a collector that computes a metric's values only when it is scraped. A metric can have several collectors; values with the same labels
+ * are summed. @returns a function that removes the collector.
  */
 export function tellWhenAsked<Label extends string>(metric: Told<Label>, tell: Tell<NoInfer<Label>>): () => void {
   const telling: Set<Tell<string>> = tellers.get(metric) ?? new Set();
@@ -75,7 +75,7 @@ export function tellWhenAsked<Label extends string>(metric: Told<Label>, tell: T
       const told = await Promise.all([...telling].map(async (each) => [...(await each())]));
       return { name, help, type, aggregator, values: addUp(name!, told.flat()) };
     };
-    // For histograms, the library calls the second function.
+    // prom-client calls `getForPromString` instead of `get` for histograms.
     Object.assign(metric, { get, getForPromString: get });
   }
   telling.add(tell);

@@ -2,12 +2,12 @@ import type { Server, ServerResponse } from 'node:http';
 import type { ServerHttp2Session } from 'node:http2';
 import { Server as NetServer, type Socket } from 'node:net';
 
-/** How often to look for connections that have become idle while the server closes. */
+/** Interval at which idle connections are closed during shutdown. */
 const LOOK_MS = 50;
-/** A client may be sending its next request on an idle connection. It gets an answer, and with it the advice to use another connection. */
+/** Delay before idle connections are closed. A request already on its way is still answered, with `Connection: close`. */
 const IDLE_MS = 1_000;
 
-/** The connections of a server, for HTTP/1.1 and HTTP/2. Make it before other listeners for requests. */
+/** Tracks the HTTP/1.1 and HTTP/2 connections of a server, for graceful shutdown. Create it before adding other request listeners. */
 export class OpenConnections {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -32,14 +32,14 @@ export class OpenConnections {
     });
   }
 
-  /** Accepts no more connections, and ends the open ones when their requests are answered, or after `graceMs`. */
+  /** Stops accepting connections, and closes the open ones when their requests are answered, or after `graceMs`. */
   async close(graceMs: number): Promise<void> {
     // The close method of HTTP servers would cut idle connections at once.
     const closed = new Promise((resolve) => NetServer.prototype.close.call(this.#server, resolve));
     // Tells clients to send their next request on another connection.
     for (const response of this.#responses) response.shouldKeepAlive = false;
     for (const session of this.#sessions) session.close();
-    // A secure server with HTTP/2 has no such method. Its idle connections end after `graceMs`.
+    // An HTTP/2 server has no `closeIdleConnections`, so its idle connections are closed after `graceMs`.
     const idleUntilMs = performance.now() + IDLE_MS;
     const idle = setInterval(() => performance.now() >= idleUntilMs && this.#server.closeIdleConnections?.(), LOOK_MS);
     const late = setTimeout(() => {

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Counts what a step does, keeps to the rate, and says when the time of the step is over. */
+/** Counts the objects and bytes of one step of long work, enforces its rate limit, and tracks its time budget. */
 export class Pace {
   readonly #beganAtMs = performance.now();
   readonly #stepMs: number;
@@ -13,12 +13,12 @@ export class Pace {
     this.#perSecond = objectsPerSecond ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Whether there is time for more. */
+  /** Whether the step's time budget has any time left. */
   get hasTime(): boolean {
     return performance.now() < this.#beganAtMs + this.#stepMs;
   }
 
-  /** How many objects may be worked on together: at most `max`, and no more than the rate allows in a second. */
+  /** Number of objects to process concurrently: at most `max`, and at most the rate limit per second. */
   atOnce(max: number): number {
     return Math.min(max, this.#perSecond);
   }

@@ -2,23 +2,23 @@ import type { Alias, Document, LineCounter, Scalar } from 'yaml';
 import { assertUniqueKeys } from './unique-keys.ts';
 
 /**
- * The parts of a JSON text: strings, comments, and outside of both what word processors, web pages and input methods write in place of ASCII.
- * Strings stand first, as they may hold all the others.
+ * Matches JSON strings, comments, and the non-ASCII lookalikes that word processors, web pages and input methods insert. Strings are matched first,
+ * because they may contain all the others.
  */
 const PARTS = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|[\u00a0\u2000-\u200b\u3000]|[“”„‟‘’：，｛｝［］]/g;
 const ASCII: Readonly<Record<string, string>> = { '：': ':', '，': ',', '｛': '{', '｝': '}', '［': '[', '］': ']' };
 const ODD = /[“”„‟‘’：，｛｝［］]/;
 
 /**
- * A document that a person wrote, as JSON or YAML. JSON may have comments and a comma after the last item: YAML's parser reads it then, as JSON without
- * these is YAML, and tells the line of a mistake, which `JSON.parse` does not.
+ * Parses a user's document, as JSON or YAML. JSON may have comments and trailing commas. If `JSON.parse` fails, the YAML parser is used: it accepts
+ * JSON, and reports the line of a syntax error.
  */
 export async function parseDocument(written: string): Promise<unknown> {
   let value: unknown;
   try {
     value = JSON.parse(written);
   } catch {
-    // YAML knows no lines that end at a lone \r. A document copied with its Markdown fence stays on its lines.
+    // YAML does not accept a lone \r as a line break. Markdown code fences are blanked, which preserves line numbers.
     const lines = written.replaceAll(/\r\n?/g, '\n');
     const text = /^\s*```/.test(lines) ? lines.replaceAll(/^\s*```.*$/gm, '') : lines;
     const isJson = /^\s*[{[/]/.test(text);
@@ -47,9 +47,9 @@ async function parseYaml(text: string): Promise<object> {
   const [error] = document.errors;
   if (error) {
     refuseOddCharacter(text, error.linePos?.[0].line);
-    // The parser notices a key without its colon because the next line does not continue it.
+    // The parser reports a missing colon as a key that spans several lines.
     if (error.code === 'MULTILINE_IMPLICIT_KEY') throw new Error(`a colon is missing at line ${error.linePos?.[0].line}`);
-    // Its first line has the place, the others show it.
+    // Keep only the first line of the message, which has the position. The rest is a source excerpt.
     throw new Error(error.message.replace(/:?\n.*/s, '').replace(/; please use \S+/, ''));
   }
   yaml.visit(document, {
@@ -62,7 +62,7 @@ async function parseYaml(text: string): Promise<object> {
   throw new Error('it has no fields');
 }
 
-/** Refuses a character that looks right on the screen but is not the one that the format expects. It is the likely reason why the text cannot be read. */
+/** Throws if the text has a lookalike of ASCII punctuation, such as a curly quote: the likely cause of the parse failure. */
 function refuseOddCharacter(text: string, onlyLine?: number): void {
   for (const [i, line] of text.split('\n').entries()) {
     const odd = onlyLine === undefined || onlyLine === i + 1 ? ODD.exec(line) : null;
@@ -70,12 +70,12 @@ function refuseOddCharacter(text: string, onlyLine?: number): void {
   }
 }
 
-/** YAML takes such quotes for a part of the text. */
+/** Rejects a value in curly quotes, which YAML would treat as part of the text. */
 function refuseOddQuote({ type, source = '', range }: Scalar, lines: LineCounter): void {
   if (type === 'PLAIN' && /^[“”„‟‘’]/.test(source)) throw oddCharacter(source[0]!, lines.linePos(range![0]).line);
 }
 
-/** `*.txt` without quotes. */
+/** Rejects an unquoted glob such as `*.txt`, which YAML parses as an alias. */
 function refuseUnknownAlias(alias: Alias, document: Document, lines: LineCounter): void {
   if (alias.resolve(document)) return;
   throw new Error(`*${alias.source} must be in quotes, as it begins with *, at line ${lines.linePos(alias.range![0]).line}`);

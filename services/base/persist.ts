@@ -10,7 +10,7 @@ export interface PersistOptions extends PauseOptions {
   random?: Random;
 }
 
-/** Repeats work until it succeeds, with growing pauses. @returns undefined if the signal aborted first. */
+/** Retries `work` with exponential backoff until it succeeds. @returns undefined if the signal aborted first. */
 export async function persist<T>(work: () => Promise<T>, options: PersistOptions): Promise<T | undefined> {
   const { signal, onFailure, backoff, random = systemRandom, ...waiting } = options;
   for (let tries = 1; !signal.aborted; tries++) {

@@ -15,7 +15,7 @@ export function describeProblems(problems: readonly Problem[]): string {
   return lines.length === 1 ? lines[0]! : `${lines.length} problems: ${lines.join('; ')}`;
 }
 
-/** Converts the errors of a schema. */
+/** Converts Zod's validation errors to problems with readable messages. */
 export function schemaProblems(error: z.ZodError): Problem[] {
   return error.issues.flatMap(issueProblems);
 }
@@ -45,7 +45,7 @@ const TYPES: Readonly<Record<string, string>> = {
   record: 'an object',
 };
 
-/** YAML and spreadsheets mix up texts and numbers, which look the same there. */
+/** Adds a hint about quotes, because strings and numbers are easily confused in YAML and spreadsheets. */
 function wrongType(expected: string, received: string): string {
   const message = `must be ${TYPES[expected] ?? expected}`;
   if (expected === 'string' && (received === 'number' || received === 'boolean')) return `${message}: put it in quotes`;

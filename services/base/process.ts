@@ -19,7 +19,7 @@ export interface ProcessIdentity {
 
 let bootId: Promise<string> | undefined;
 
-/** Start times in /proc count from the boot of the machine, so the boot id is part of the identity. */
+/** Start times in /proc count from the host's boot, so the boot id is part of the identity. */
 function readBootId(): Promise<string> {
   bootId ??= readFile('/proc/sys/kernel/random/boot_id', 'utf8').then(
     (text) => text.slice(0, 8),
@@ -100,7 +100,7 @@ async function processesMarked(mark: string): Promise<ProcessIdentity[]> {
   return found;
 }
 
-/** Killed processes normally end within milliseconds. Only an overloaded machine takes longer. */
+/** Killed processes normally exit within milliseconds. Only an overloaded host takes longer. */
 export const GONE_MS_MAX = 5_000;
 const LOOK_EVERY_MS = 20;
 

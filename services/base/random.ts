@@ -11,7 +11,7 @@ export const systemRandom: Random = {
   int: (below) => Math.floor(Math.random() * below),
 };
 
-/** The sfc32 generator (from PractRand). The same seed gives the same sequence on every machine. */
+/** The sfc32 generator (from PractRand). The same seed gives the same sequence on every platform. */
 export function seededRandom(seed: number): Random {
   let a = 0x9e3779b9 ^ seed;
   let b = 0x243f6a88 + seed;

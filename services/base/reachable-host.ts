@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 
-/** Replaces a wildcard address, which others can't call, by this machine's first external address. */
+/** Replaces a wildcard address, which clients can't connect to, with this host's first external IPv4 address. */
 export function reachableHost(host: string): string {
   if (host !== '0.0.0.0' && host !== '::') return host;
   for (const addresses of Object.values(networkInterfaces())) {

@@ -6,8 +6,8 @@ const LINES_MAX = 500;
 const REPEATS_MAX = 3;
 
 /**
- * Limits log lines that others can cause in any number. The first lines of each kind are logged. The rest are counted, and the counts are logged by `flush`,
- * which the owner must call regularly. So callers can't fill the disk with log messages.
+ * Rate-limits log lines that clients can trigger at will, so that they can't fill the disk. The first lines of each kind are logged. The rest are
+ * counted, and the counts are logged by `flush`, which the owner must call regularly.
  */
 export class Repeats {
   readonly #event: string;

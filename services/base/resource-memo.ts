@@ -16,7 +16,7 @@ export class ResourceMemo {
     this.#format = format;
   }
 
-  /** Undefined if the path is not plain. It may then be valid or not. */
+  /** Returns the resource name of a path, or undefined if the path is not plain (see `isPlainPath`). */
   of(path: string, cluster: string): string | undefined {
     const place = placeOf(path);
     if (this.#paths[place] === path && cluster === this.#cluster && path !== '') return this.#resources[place];

@@ -8,7 +8,8 @@ import type { JobRunsPort } from '../shennong/jobs-contract.ts';
 import type { ProcessIdentity, SecurityConfig } from '../zhongkui/contract.ts';
 
 /**
- * A role is a task that a process can be started for: `feitian run <role> [<role>…]`. The local cluster, the compose file and a real deployment differ only in which roles run where.
+ * Configuration of a role: a service that a process is started for, with `feitian run <role> [<role>…]`. The local cluster, the compose file and a
+ * real deployment differ only in which roles run where.
  */
 export interface RoleConfig {
   /** Name of the cluster, as in `pangu://<cluster>/…` and `nuwa://<cluster>/…`. */
@@ -17,7 +18,7 @@ export interface RoleConfig {
   node?: {
     id: string;
     rack: string;
-    /** Nodes on the same machine fail together. @default each node has its own machine */
+    /** The host of this node. Nodes on the same host fail together. @default each node has its own host */
     machine?: string;
   };
   /** Directory for the role's data and temporary files. The role creates it if it is missing. */
@@ -45,12 +46,15 @@ export interface RoleConfig {
      */
     leaseReads?: boolean;
   };
-  /** Address of this machine's proxy, `unix:///path`. The role kuafu-proxy listens there, and all others send their calls through it. @default no proxy */
+  /**
+   * Address of this host's proxy, `unix:///path`. The role kuafu-proxy listens there, and all other roles send their calls through it. @default no
+   * proxy
+   */
   proxy?: string;
   /** Postgres URL. Set for roles that have tables. */
   databaseUrl?: string;
   temporal?: TemporalConfig;
-  /** Connects to Temporal, once for the role, until it has stopped. */
+  /** Returns the role's Temporal client. It is created once and stays open until the role stops. */
   workflows?: () => Promise<WorkflowPort & RolloutPort & QueryPort & OtsWorkPort & WorkflowCounter & JobRunsPort>;
   /** Decides which calls this role accepts. @default all */
   guard?: Guard;
@@ -60,7 +64,7 @@ export interface RoleConfig {
   security?: SecurityConfig;
   /** Address of this process's metrics endpoint, `host:port`; port 0 chooses a free one. It is served by the code that starts the roles, not by the role. */
   metrics?: string;
-  /** Where clients outside of the cluster reach the role. */
+  /** The listener for clients outside the cluster. */
   endpoint?: {
     /** `host:port`; port 0 chooses a free one. @default 127.0.0.1:0 */
     listen?: string;
@@ -69,10 +73,7 @@ export interface RoleConfig {
   };
   /** The values of the role's own settings, which its `role.ts` declares. */
   settings?: Readonly<Record<string, unknown>>;
-  /**
-   * Called by a role that can start while another process still has its port, when it only waits for that process to stop. Without this, such a start
-   * fails.
-   */
+  /** Called when the role is ready but its port is still held by the process it replaces. If unset, a port in use fails the start. */
   onPortTaken?: () => void;
   /** File with the token that HTTP clients must send, for `/metrics` and for Shennong's `/sd`, `/alerts` and `/events`. @default no token is required */
   httpTokenFile?: string;
@@ -80,13 +81,13 @@ export interface RoleConfig {
   requireSubmitter?: boolean;
   /** Directories that all nodes see, and whose files jobs may use. Only for the worker and Tubo. @default none */
   sharedDirectories?: string[];
-  /** The resources that Tubo offers for containers. `virtual`: others by name, such as GPUs. */
+  /** The resources that Tubo offers for containers. `virtual`: additional named resources, such as GPUs. */
   resources?: { cpu: number; memoryMiB: number; virtual?: Record<string, number> };
-  /** Programs run as users of their own, within the limits of their grant. Only for Tubo. @default false */
+  /** Sandboxes programs: each runs as a separate user, within the limits of its grant. Only for Tubo. @default false */
   fence?: boolean;
-  /** When the cluster was restored from a backup, if it was. Only for Dayu's master, which starts nothing by itself that ran before. */
+  /** Time of the cluster's restore from a backup, if any. Only for Dayu's master, which does not automatically start what ran before. */
   restoredAtMs?: number;
-  /** Facts about the node that tasks can ask for, such as `disk: ssd`. */
+  /** Node labels that tasks can select, such as `disk: ssd`. */
   labels?: Record<string, string>;
 }
 

@@ -3,15 +3,15 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { memoryOfProcess, statFields } from './process.ts';
 
-/** A process that runs on this machine, and what it uses. */
+/** A process on this host, with its resource usage. */
 export interface RunningProcess {
   readonly pid: number;
-  /** The leader of its process group. */
+  /** Process group id. */
   readonly group: number;
   readonly uid: number;
-  /** Processor time of the process, and of its children that have ended. */
+  /** CPU time of the process and of its exited children. */
   readonly processorSeconds: number;
-  /** Read when it is asked for, because that takes longer than all the rest. */
+  /** Read on demand, because it is slower to get than all other fields. */
   memoryKiB(): Promise<number>;
 }
 
@@ -19,7 +19,7 @@ export function runningProcesses(): Promise<RunningProcess[]> {
   return process.platform === 'linux' ? fromProc() : fromPs();
 }
 
-/** Linux tells processor time in ticks, of which every system that runs Node has 100 a second. */
+/** Linux reports CPU time in clock ticks, which are 1/100 s on every platform that runs Node. */
 const TICKS_PER_SECOND = 100;
 
 async function fromProc(): Promise<RunningProcess[]> {
@@ -34,7 +34,7 @@ async function fromProc(): Promise<RunningProcess[]> {
         const memoryKiB = (): Promise<number> => memoryOfProcess(pid);
         return [{ pid, group: Number(fields[2]), uid, processorSeconds: ticks / TICKS_PER_SECOND, memoryKiB }];
       } catch {
-        return []; // it has ended
+        return []; // the process has exited
       }
     }),
   );

@@ -1,6 +1,6 @@
 /**
- * Directories for the sockets and keys of a process that runs for months. /tmp is the last choice, because the system deletes old files there. $XDG_RUNTIME_DIR
- * is no choice, because it goes when its user logs out.
+ * Directories for the sockets and keys of a process that runs for months. /tmp is the last resort, because the system deletes old files there.
+ * $XDG_RUNTIME_DIR is never used, because it is deleted when its user logs out.
  */
 import { once } from 'node:events';
 import { chmod, mkdir, mkdtemp, realpath, rm } from 'node:fs/promises';
@@ -9,10 +9,10 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { keepFresh } from './keep-fresh.ts';
 
-/** The path of a socket has at most 104 bytes. Programs also take such paths in lists and options, so they have only plain characters. */
+/** A socket path has at most 104 bytes. It must also avoid special characters, because it is passed in lists and options. */
 const USABLE_PARENT = /^[\w./-]{1,56}$/;
 
-/** Makes a new directory that only this user can enter. If that is root, other users can reach it. The caller removes it. */
+/** Creates a directory that only this user can enter. For root, its parent is accessible to other users. The caller removes it. */
 export async function makeRuntimeDirectory(prefix: string): Promise<string> {
   try {
     return await makeOutsideTmp(prefix);
@@ -29,10 +29,10 @@ async function makeOutsideTmp(prefix: string): Promise<string> {
   await mkdir(wanted, { recursive: true });
   await chmod(wanted, isRoot ? 0o755 : 0o700);
   const parent = await realpath(wanted);
-  if (!USABLE_PARENT.test(parent)) throw new Error(`${parent} is no place for sockets`);
+  if (!USABLE_PARENT.test(parent)) throw new Error(`${parent} is not usable for socket paths`);
   const directory = await mkdtemp(join(parent, prefix));
   try {
-    // Some network file systems have no sockets.
+    // Some network file systems do not support Unix sockets.
     const server = createServer().listen(join(directory, 'probe'));
     await once(server, 'listening');
     await once(server.close(), 'close');

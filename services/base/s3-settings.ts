@@ -1,6 +1,6 @@
 /**
- * Settings for clients of S3 services, found where all tools of AWS look: in the environment, and in the profile of `~/.aws/config`. The SDK finds access
- * keys by itself.
+ * Settings for S3 clients, read from the standard AWS sources: the environment, and the profile in `~/.aws/config`. The SDK finds access keys by
+ * itself.
  */
 export interface S3Settings {
   /** Undefined for Amazon's own service. */
@@ -8,21 +8,21 @@ export interface S3Settings {
   readonly region: string;
   /** Whether the bucket is in the path of the URL instead of the host name. */
   readonly forcePathStyle: boolean;
-  /** Ask again in the right region if Amazon has the bucket elsewhere. */
+  /** Retry in the right region if Amazon has the bucket in another one. */
   readonly followRegionRedirects: true;
 }
 
-/** Services other than Amazon's often accept any region, but the signature needs one. Amazon's names the right one if this is wrong. */
+/** Signatures need a region. Other services often accept any, and Amazon's redirects to the right one. */
 const ANY_REGION = 'us-east-1';
 /**
- * Most services, and all that people run in their own network, use the path style, because they have no host name per bucket. These services accept only the
- * host style.
+ * Services that accept only virtual-hosted-style URLs. Most others, including all self-hosted ones, use the path style, because they have no host
+ * name per bucket.
  */
 const HOST_STYLE_ONLY = /\.(aliyuncs|myqcloud)\.com$/;
 
 export const isPathStyle = (endpoint: string): boolean => !HOST_STYLE_ONLY.test(new URL(endpoint).hostname);
 
-/** @param given what a user has named for this purpose; it takes precedence. Errors: the configured endpoint is no URL, or the profile does not exist. */
+/** @param given explicit settings, which take precedence. Throws if the endpoint is not a URL or the profile does not exist. */
 export async function findS3Settings(given: { endpoint?: string | undefined; region?: string | undefined }): Promise<S3Settings> {
   // Suppress the SDK's warning about the next versions, which will not support this version of Node. Our package pins a version that does.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
@@ -31,10 +31,10 @@ export async function findS3Settings(given: { endpoint?: string | undefined; reg
     import('@aws-sdk/client-s3'),
     import('@smithy/core/config'),
   ]);
-  // The SDK reads the files once, but a person may have changed them since.
+  // The SDK caches the config files, but they may have changed.
   await loadSharedConfigFiles({ ignoreCache: true });
   const findRegion = loadConfig<string | undefined>({
-    // The tools in Python know the second one, the SDK itself only the first.
+    // AWS_DEFAULT_REGION is used by the Python tools; the SDK itself reads only AWS_REGION.
     environmentVariableSelector: (env) => env.AWS_REGION || env.AWS_DEFAULT_REGION,
     configFileSelector: (profile) => profile.region,
     default: undefined,

@@ -1,6 +1,6 @@
 /**
- * Encrypts texts with AES-256-GCM. Each is bound to a place, so a stored value is useless in any other one. The result is base64url of nonce, tag and encrypted
- * text.
+ * Encrypts strings with AES-256-GCM. `context` is authenticated as associated data, so a stored value can't be reused in another context. The result
+ * is base64url of nonce, tag and ciphertext.
  */
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 
@@ -15,7 +15,7 @@ export function seal(key: Uint8Array, place: string, text: string): string {
   return Buffer.concat([nonce, cipher.getAuthTag(), encrypted]).toString('base64url');
 }
 
-/** @returns undefined if it was encrypted with another key or for another place, or is damaged. */
+/** @returns undefined if the value was encrypted with another key or context, or is corrupt. */
 export function unseal(key: Uint8Array, place: string, sealed: string): string | undefined {
   const bytes = Buffer.from(sealed, 'base64url');
   const [nonce, tag] = [bytes.subarray(0, NONCE_BYTES), bytes.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES)];

@@ -7,29 +7,29 @@ import { listenAt } from './listen-at.ts';
 import { OpenConnections } from './open-connections.ts';
 import type { RoleConfig } from './role.ts';
 
-/** Longer than clients and other proxies keep an idle connection, so that none is closed while they send a request. */
+/** Keep-alive timeout. Longer than that of clients and proxies, so that no connection is closed while they send a request. */
 const IDLE_MS_MAX = 75_000;
-/** How long requests may go on when the endpoint stops. Its process has 10 s for all its roles. */
+/** Grace period for running requests at shutdown. The process has 10 s to stop all its roles. */
 const STOP_MS_MAX = 8_000;
 
-/** Where it listens is in the configuration of the role. */
+/** The listen address and the TLS files come from the role's configuration. */
 export interface EndpointOptions extends NonNullable<RoleConfig['endpoint']> {
   /** With TLS, clients can also use HTTP/2. */
   http2?: boolean;
-  /** Of all headers of a request together. @default Node's limit */
+  /** Size limit for all headers of a request together. @default Node's limit */
   headerBytesMax?: number;
   /** See `RoleConfig`. */
   onPortTaken?: (() => void) | undefined;
 }
 
 export interface Endpoint {
-  /** For clients, as `host:port`. */
+  /** Address for clients, as `host:port`. */
   readonly address: string;
-  /** The same with `http://` or `https://`. */
+  /** The address with `http://` or `https://` in front. */
   readonly url: string;
-  /** The address of this machine at which it listens, such as `0.0.0.0`. */
+  /** The local IP address that the server is bound to, such as `0.0.0.0`. */
   readonly host: string;
-  /** Accepts no more connections, and lets requests finish for some seconds. */
+  /** Stops accepting connections, and gives running requests a few seconds to finish. */
   stop(): Promise<void>;
 }
 
@@ -38,7 +38,7 @@ export async function serveEndpoint(options: EndpointOptions, addListeners: (ser
   const { listen = '127.0.0.1:0', tls, onPortTaken } = options;
   const server = await createHttpServer(options);
   server.keepAliveTimeout = IDLE_MS_MAX;
-  // A large upload may take hours. The headers must come within Node's limit of one minute, which an option of the constructor would also end.
+  // A large upload may take hours. Set here, since the constructor option would also disable Node's one-minute headers timeout.
   server.requestTimeout = 0;
   const connections = new OpenConnections(server);
   addListeners(server);
@@ -53,8 +53,8 @@ async function createHttpServer({ tls, http2 = false, headerBytesMax }: Endpoint
   const [cert, key] = await Promise.all([readFile(tls.certificateFile), readFile(tls.keyFile)]);
   if (!http2) return createHttpsServer({ ...limits, cert, key });
   const server = createSecureServer({ ...limits, cert, key, allowHTTP1: true });
-  // `close` lets requests finish that wait for a silent service.
+  // `close` is graceful, so requests that are waiting for a slow service still finish.
   server.on('session', (session) => session.setTimeout(IDLE_MS_MAX, () => session.close()));
-  // It has the same events, and requests and answers have the same interface.
+  // An HTTP/2 server has the same events, and its requests and responses have the same interface.
   return server as unknown as Server;
 }

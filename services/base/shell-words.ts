@@ -1,6 +1,6 @@
-/** Safe in every shell without quotes. */
+/** Matches arguments that need no quoting in any shell. */
 const PLAIN = /^[\w@%+=:,./-]+$/;
 
-/** A command as one would type it, so that arguments with spaces can be told from several. */
+/** Formats a command for display, quoting arguments as a shell would need. */
 export const shellWords = (command: readonly string[]): string =>
   command.map((word) => (PLAIN.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)).join(' ');

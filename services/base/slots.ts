@@ -18,7 +18,7 @@ export class Slots {
       const leave = (): void => {
         this.#line = this.#line.filter((other) => other !== waiting);
         reject(signal!.reason);
-        // Those behind it may need fewer slots.
+        // Waiters further back in the queue may need fewer slots.
         this.give(0);
       };
       const waiting = {

@@ -1,19 +1,19 @@
 import { LongState } from './long-state.ts';
 
-/** What one step did, of long work that a service does a step at a time. */
+/** The result of one step of long-running work that a service does incrementally. */
 export interface WorkStep {
   objects: number;
   bytes: number;
-  /** Where the next step goes on. */
+  /** Position at which the next step resumes. */
   cursor?: string | undefined;
   done: boolean;
-  /** What a person should know at the end. */
+  /** Summary for the user, shown when the work ends. */
   message: string;
-  /** Why nothing more can be done now. The next step should come later. */
+  /** The reason why the work is blocked. If set, the next step should be delayed. */
   obstacle?: string | undefined;
 }
 
-/** What one run of a workflow passes to the next (continue-as-new). */
+/** State that one run of a workflow passes to the next (continue-as-new). */
 export interface Carried {
   startedAtMs: number;
   objects: number;
@@ -22,7 +22,7 @@ export interface Carried {
   cursor?: string | undefined;
 }
 
-/** The state of such work. */
+/** Workflow state of long-running work that is done in steps. */
 export class SteppedState extends LongState<'running' | 'paused' | 'done' | 'failed' | 'cancelled'> {
   cursor: string | undefined;
   objects: number;

@@ -1,6 +1,6 @@
 /**
- * The dates of a job: which ones its schedule has, which one a run gets, and which one lies some hours earlier. A date is a local time, so it names a period as the
- * clock shows it. An hour that the clock shows twice is one period, and an hour that it skips is none.
+ * Date arithmetic for scheduled jobs: the dates of a schedule, the date of a run, and offsets in hours. A date is a local wall-clock time that names
+ * a period. An hour repeated by a clock change is one period, and a skipped hour is not a period.
  */
 import { type ClockChange, clockChanges, offsetOf } from './clock-changes.ts';
 import { type Cron, CronError, isTimeZone, parseCron, runsOn } from './cron.ts';
@@ -10,17 +10,17 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-/** A local time as if it were in UTC. @returns NaN unless it is a day, or a day with hour and minute */
+/** Parses a local time as if it were UTC. @returns NaN unless `date` is `yyyy-MM-dd` or `yyyy-MM-ddTHH:mm` */
 export function localMsOf(date: string): number {
   const whole = date.includes('T') ? date : `${date}T00:00`;
   const ms = /^\d{4}-\d\d-\d\dT\d\d:\d\d$/.test(whole) ? Date.parse(`${whole}Z`) : Number.NaN;
-  // JavaScript makes 2 March of 30 February.
+  // `Date.parse` rolls 30 February over to 2 March, so check the round trip.
   return !Number.isNaN(ms) && dateOf(ms) === whole ? ms : Number.NaN;
 }
 
 export const dateOf = (localMs: number): string => new Date(localMs).toISOString().slice(0, 16);
 
-/** The document need not be valid: a time zone that can't be read is UTC, and such a schedule is none. */
+/** Accepts an unvalidated job document: an invalid time zone counts as UTC, and an invalid schedule as no schedule. */
 export function timetableOf({ timezone, schedule }: { timezone?: unknown; schedule?: unknown }): Timetable {
   const zone = typeof timezone === 'string' && isTimeZone(timezone) ? timezone : 'UTC';
   const { cron } = (schedule ?? {}) as { cron?: unknown };
@@ -44,7 +44,7 @@ export class Timetable {
     this.#offsetAt = offsetOf(timezone);
   }
 
-  /** The date of a run that is to start at this instant. A run that a clock change has delayed keeps the time of its schedule. */
+  /** The date of a run that is scheduled to start at `atMs`. A run delayed by a clock change keeps its nominal time. */
   dateAt(atMs: number): string {
     const { cron } = this;
     const [change] = cron ? this.#changes(atMs - DAY_MS, atMs + DAY_MS) : [];
@@ -52,8 +52,8 @@ export class Timetable {
   }
 
   /**
-   * The start of the run that one at this instant may repeat, when clocks go back. Either the clock has shown its time before, or it is no time of the schedule:
-   * Temporal can start the runs of the hour before the repeated one again, an hour later.
+   * If a run at `atMs` may be a duplicate because clocks went back, returns the start of the original run. Either its local time has occurred before,
+   * or it is not a scheduled time: Temporal can repeat the runs of the preceding hour an hour later.
    */
   repeatedStartMs(atMs: number): number | undefined {
     const { cron } = this;
@@ -64,7 +64,7 @@ export class Timetable {
     return cron && !runsAt(cron, localMs) ? atMs - HOUR_MS : undefined;
   }
 
-  /** The dates of the schedule from one day or time to another, both included, but no more than `max` + 1. */
+  /** The scheduled dates between `from` and `to` (days or times), inclusive. Returns at most `max` + 1. */
   dates(from: string, to: string, max = Number.POSITIVE_INFINITY): string[] {
     const { cron } = this;
     const dates: string[] = [];
@@ -82,8 +82,8 @@ export class Timetable {
   }
 
   /**
-   * The period that a run stands for, as the beginning of its dates: the month of a monthly job, the day of one that runs once a day at most, or else the hour or
-   * the scheduled minute. Without a schedule it is the date as it was given.
+   * The period that a run stands for, as a prefix of its date: the month for a monthly job, the day for a job that runs at most daily, and otherwise
+   * the hour or the scheduled minute. Without a schedule, returns `date` unchanged.
    */
   periodOf(date: string): string {
     if (!this.cron) return date;
@@ -95,7 +95,7 @@ export class Timetable {
     return `${hour}:${String(minutes.findLast((each) => each <= Number(minute)) ?? minutes[0]).padStart(2, '0')}`;
   }
 
-  /** The times of the schedule between two local times that the clock skips, and that need a run all the same. */
+  /** Scheduled times between `fromMs` and `untilMs` that a clock change skips, but that still need a run. */
   skippedDates(fromMs: number, untilMs: number): string[] {
     const { cron } = this;
     const missing = this.#changes(fromMs, untilMs).filter(({ kind }) => kind === 'missing');
@@ -103,8 +103,9 @@ export class Timetable {
   }
 
   /**
-   * A job that runs every hour does not count an hour that the clock skips, so that each hour is reached from exactly one run. Any other job moves by the clock,
-   * so that 6 hours before 06:00 is always midnight. It passes over a skipped hour only if it would land in it, and has no run for it.
+   * Adds hours to a local time. An hourly job does not count a skipped hour, so that each hour is reached from exactly one run. Other jobs use
+   * wall-clock arithmetic, so that 6 hours before 06:00 is always midnight. They step over a skipped hour only if the result would fall in it and
+   * they have no run for it.
    */
   addHours(localMs: number, hours: number): number {
     const { cron } = this;
@@ -120,7 +121,7 @@ export class Timetable {
     return movedMs;
   }
 
-  /** The clock changes that touch these local times, in order. */
+  /** The clock changes that overlap this range of local times, in order. */
   #changes(fromMs: number, untilMs: number): ClockChange[] {
     const changes: ClockChange[] = [];
     for (let year = new Date(fromMs - DAY_MS).getUTCFullYear(); year <= new Date(untilMs + DAY_MS).getUTCFullYear(); year++) {

@@ -1,4 +1,4 @@
-/** `JSON.parse` takes the last of two keys with one name, so half of what a person wrote would be lost without a word. @throws Error that names the second one */
+/** Throws if an object in the JSON text has a duplicate key. `JSON.parse` would silently keep only the last value. */
 export async function assertUniqueKeys(json: string): Promise<void> {
   const written = [...json.matchAll(KEY_OR_TEXT)].filter(([, colon]) => colon !== undefined).length;
   if (written === keysIn(JSON.parse(json))) return;
