@@ -57,7 +57,7 @@ export function board(uid: string, title: string, description: string, settings:
   return dashboard.build();
 }
 
-/** A variable with the present values of a label. If none is selected, all are used. Queries use it with `like('$<name>')`. */
+/** A dashboard variable that offers the current values of a label, by default all. Queries use it with `like('$<name>')`. */
 export function choice(name: string, label: string, metric: Metric): QueryVariableBuilder {
   return new QueryVariableBuilder(name)
     .label(label)
@@ -73,7 +73,7 @@ export function choice(name: string, label: string, metric: Metric): QueryVariab
     .current({ selected: true, text: ['All'], value: ['$__all'] });
 }
 
-/** `raw` prevents that Grafana escapes the URL. */
+/** `raw` stops Grafana from escaping the URL. */
 const WORKFLOWS = `\${temporal_ui:raw}/namespaces/\${temporal_namespace:raw}/workflows`;
 
 /** Link to the workflow in the label `workflow_id` of a series. */

@@ -11,7 +11,10 @@ const HERE = { action: like('$action') };
 
 const capital = (text: string): string => text[0]!.toUpperCase() + text.slice(1);
 
-/** Requests of clients, and what they keep in the service. `more`: panels of its own, which can use the variables `$action` and that of its things. */
+/**
+ * Dashboard of a service with external clients (OSS, OTS): its requests and stored data. `more` are extra panels, which can use the variables
+ * `$action` and `$bucket` or `$table`.
+ */
 export function clientServiceDashboard(
   service: ClientService,
   metrics: ClientServiceMetrics,
@@ -57,7 +60,7 @@ export function clientServiceDashboard(
       graph({
         title: 'Requests by status',
         description:
-          'Requests per second by the class of their status. 4xx are refusals, such as for missing rights or a condition that does not hold. `cut` are answers that the client did not take to the end.',
+          'Requests per second by the class of their status. 4xx are refusals, such as for missing rights or a condition that does not hold. `cut` are responses that the client did not read to the end.',
         unit: 'reqps',
         queries: [{ expression: sum(rate(metrics.requests, HERE), 'status'), legend: '{{status}}' }],
       }),
@@ -97,7 +100,7 @@ export function quotaPanel({ thing, contents }: ServiceWithQuotas, quotaShare: Q
 }
 
 const WINDOW = '5m';
-/** Clients repeat single failures without anybody noticing. */
+/** Share of failed requests above which the alert fires. Clients retry single failures unnoticed. */
 const FAILED_SHARE = 0.01;
 const QUOTA_SHARE = 0.9;
 

@@ -10,11 +10,11 @@ const OPERATION = '{{machine}}: {{operation}}';
 const DISK_REQUESTS = sum(rate(MACHINE_METRICS.diskRequests), 'machine', 'operation');
 
 export function ecsDashboard(settings: Settings): Dashboard {
-  return board('ecs', 'Machines', 'Virtual machines and system containers: state, load, disks and quotas.', settings, {
+  return board('ecs', 'VMs and containers', 'Virtual machines and system containers: state, load, disks and quotas.', settings, {
     panels: [
       graph({
         title: 'Running',
-        description: '1 if the guest runs, beside whether it should. A machine that is wanted and does not run is booting or down.',
+        description: '1 if the guest runs, and 1 if it should run (wanted). A guest that is wanted and does not run is booting or down.',
         unit: 'short',
         queries: [
           { expression: max(series(MACHINE_METRICS.running), 'machine'), legend: MACHINE },
@@ -30,32 +30,32 @@ export function ecsDashboard(settings: Settings): Dashboard {
       }),
       graph({
         title: 'Processors',
-        description: 'Processors that the guest keeps busy. A flat line at the size of the machine means that it needs more.',
+        description: 'Processors that the guest keeps busy. A flat line at its CPU limit means that it needs more.',
         unit: 'short',
         queries: [{ expression: sum(rate(MACHINE_METRICS.cpuSeconds), 'machine'), legend: MACHINE }],
       }),
       graph({
         title: 'Memory',
         description:
-          'Memory of the node that the guest uses. It includes caches, so the full size of the machine is normal. A sudden fall often means a boot.',
+          'Memory of the node that the guest uses. It includes caches, so reaching the memory limit is normal. A sudden fall often means a boot.',
         unit: 'bytes',
         queries: [{ expression: max(series(MACHINE_METRICS.memoryBytes), 'machine', 'node'), legend: '{{machine}} on {{node}}' }],
       }),
       graph({
         title: 'Disk requests',
-        description: 'Reads and writes per second. If they suddenly fall to zero, look at "Disk waits".',
+        description: 'Reads and writes per second. If they suddenly fall to zero, check "Disk waits".',
         unit: 'iops',
         queries: [{ expression: DISK_REQUESTS, legend: OPERATION }],
       }),
       graph({
         title: 'Disk traffic',
-        description: 'Bytes read and written per second. One machine with much traffic can slow down the disks of the others.',
+        description: 'Bytes read and written per second. One guest with much traffic can slow down the disks of the others.',
         unit: 'Bps',
         queries: [{ expression: sum(rate(MACHINE_METRICS.diskBytes), 'machine', 'operation'), legend: OPERATION }],
       }),
       graph({
         title: 'Disk latency',
-        description: 'Average time of a request. If it rises for all machines, look at the dashboard Pangu.',
+        description: 'Average time of a request. If it rises for all guests, check the Pangu dashboard.',
         unit: 's',
         queries: [
           { expression: `${sum(rate(MACHINE_METRICS.diskSeconds), 'machine', 'operation')} / ${DISK_REQUESTS}`, legend: OPERATION },
@@ -76,7 +76,8 @@ export function ecsDashboard(settings: Settings): Dashboard {
       }),
       graph({
         title: 'Quotas',
-        description: 'What the machines of a quota group have, as a share of its limit. At 100 %, the group gets no more of that resource.',
+        description:
+          'Resources allocated to the guests of a quota group, as a share of its limit. At 100 %, the group gets no more of that resource.',
         unit: 'percentunit',
         limits: { red: 1 },
         queries: [{ expression: max(series(MACHINE_RECORD_METRICS.quotaShare), 'group', 'resource'), legend: '{{group}}: {{resource}}' }],

@@ -1,18 +1,13 @@
 import type { Metric } from './promql.ts';
 
-/**
- * Metrics that are declared by other programs. Their names are collected here. Feitian's own metrics come from the file `metrics.ts` of each
- * service.
- */
+/** Metrics declared by other programs. Feitian's own metrics come from each service's `metrics.ts`. */
 type Foreign = Readonly<Record<string, Metric>>;
 
-/** Metrics of Prometheus itself. */
 export const PROMETHEUS_METRICS = {
   up: { kind: 'gauge', name: 'up' },
   alerts: { kind: 'gauge', name: 'ALERTS', labels: ['alertname', 'alertstate', 'severity'] },
 } as const satisfies Foreign;
 
-/** Metrics of Alertmanager. */
 export const ALERTMANAGER_METRICS = {
   failed: { kind: 'counter', name: 'alertmanager_notifications_failed_total', labels: ['integration'] },
 } as const satisfies Foreign;

@@ -18,7 +18,7 @@ const usageGraph = (
 ) =>
   graph({
     title: `${what} by user and group`,
-    description: 'Of the jobs that ended in the 24 hours before. `feitian usage` has the figures of each day.',
+    description: 'Usage by the jobs that ended in the previous 24 hours. `feitian usage` has the figures of each day.',
     unit,
     queries: [{ expression: max(series(metric), 'user', 'group'), legend: '{{user}} in {{group}}' }],
   });
@@ -151,7 +151,7 @@ export function fuxiDashboard(settings: Settings): Dashboard {
       usageGraph('Bytes stored', 'bytes', SHENNONG_METRICS.usedStored),
       graph({
         title: 'Share by quota group',
-        description: 'Part of the cluster that the jobs of each group use, of the resource of which they use most.',
+        description: 'Dominant share of each group: the fraction of the cluster that its jobs use, for the resource that they use most.',
         unit: 'percentunit',
         queries: [{ expression: max(series(MASTER.groupShare), 'group'), legend: '{{group}}' }],
       }),

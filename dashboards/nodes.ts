@@ -7,14 +7,14 @@ import { graph, stat } from './panels.ts';
 import { like, max, not, part, rate, series, sum } from './promql.ts';
 
 const HERE = { node: like('$node') };
-/** Processes without a node serve the whole cluster: masters, workers, Nuwa. */
+/** Legend for a process. Cluster-wide processes (masters, workers, Nuwa) have no node label. */
 const PROCESS = '{{role}} {{node}}';
 
-/** Machines: their resources, and how much each process uses. */
+/** The resources of each node, and how much each process uses. */
 export function nodesDashboard(settings: Settings): Dashboard {
   const free = (metric: typeof NODE_METRICS.diskBytes | typeof NODE_METRICS.memoryBytes, kind: string) =>
     `1 - ${part(series(metric, { ...HERE, kind }), series(metric, { ...HERE, kind: 'total' }), 'kind')}`;
-  return board('nodes', 'Nodes', 'Machines: their resources, and how much each process uses.', settings, {
+  return board('nodes', 'Nodes', 'The resources of each node, and how much each process uses.', settings, {
     choices: [choice('node', 'node', SHENNONG_METRICS.nodeUp)],
     panels: [
       stat({
@@ -29,7 +29,7 @@ export function nodesDashboard(settings: Settings): Dashboard {
         .displayName(`\${__field.labels.node}`),
       graph({
         title: 'Processors used',
-        description: 'Share of CPU time in use. All nodes of a local cluster run on one machine and show the same value.',
+        description: 'Share of CPU time in use. All nodes of a local cluster run on one host and show the same value.',
         unit: 'percentunit',
         limits: { red: 0.95 },
         queries: [
@@ -83,7 +83,7 @@ export function nodesDashboard(settings: Settings): Dashboard {
       graph({
         title: 'Event loop lag, 99th percentile',
         description:
-          'Delay of the event loop. It is measured every 0.05 s, so an idle process shows about that value. Above 0.1 s a process blocks the loop, or the machine is overloaded.',
+          'Delay of the event loop. It is measured every 0.05 s, so an idle process shows about that value. Above 0.1 s a process blocks the loop, or the host is overloaded.',
         unit: 's',
         limits: { orange: 0.1, red: 1 },
         queries: [{ expression: max(series(PROCESS_METRICS.eventLoopLagSeconds, HERE), 'role', 'node'), legend: PROCESS }],

@@ -14,7 +14,7 @@ export function nuwaDashboard(settings: Settings): Dashboard {
           'Whether the group has a leader. Without one no data can be changed, and processes cannot register or find new services.',
         unit: 'short',
         limits: { orange: 1, red: 0.5 },
-        words: { 0: 'none', 1: 'there' },
+        words: { 0: 'none', 1: 'elected' },
         expression: orZero(sum(series(NUWA_METRICS.leader))),
       }),
       stat({
@@ -52,7 +52,7 @@ export function nuwaDashboard(settings: Settings): Dashboard {
       graph({
         title: 'Who leads',
         description:
-          '1 for the leader, 0 for the others. Two servers at 1 for more than a moment: one of them is disconnected and has not noticed yet.',
+          '1 for the leader, 0 for the others. Two servers at 1 for more than a few seconds: one of them is disconnected and has not noticed yet.',
         unit: 'short',
         queries: [{ expression: series(NUWA_METRICS.leader), legend: '{{instance}}' }],
       }),

@@ -5,9 +5,9 @@ import { graph, stat } from './panels.ts';
 import { max, not, orZero, quantile, rate, series, sum } from './promql.ts';
 import { largeQueriesRunning } from './running.ts';
 
-/** SQL: queries, how they end, and what they need. */
+/** SQL queries: their outcomes and resource usage. */
 export function odpsDashboard(settings: Settings): Dashboard {
-  return board('odps', 'SQL', 'SQL: queries, how they end, and what they need.', settings, {
+  return board('odps', 'SQL', 'SQL queries: their outcomes and resource usage.', settings, {
     panels: [
       stat({
         title: 'Queries running',
@@ -58,7 +58,7 @@ export function odpsDashboard(settings: Settings): Dashboard {
         queries: [{ expression: sum(rate(ODPS_METRICS.readBytes), 'instance'), legend: '{{instance}}' }],
       }),
       graph({
-        title: 'Used of what is allowed',
+        title: 'Usage of limits',
         description:
           'Memory of queries, disk for what does not fit in memory, and connections. Full memory only makes queries slower; at 100 % of the disk they fail, and at 100 % of the connections clients are refused.',
         unit: 'percentunit',

@@ -23,7 +23,7 @@ import { PanelBuilder as StatBuilder } from '@grafana/grafana-foundation-sdk/sta
 import { PanelBuilder as TableBuilder } from '@grafana/grafana-foundation-sdk/table';
 import { PanelBuilder as GraphBuilder } from '@grafana/grafana-foundation-sdk/timeseries';
 
-/** The Prometheus data source that is provisioned. All dashboards use the same uid. */
+/** The provisioned Prometheus data source. All dashboards use the same uid. */
 export const DATASOURCE = { type: 'prometheus', uid: 'feitian-prometheus' };
 
 interface Described {
@@ -66,7 +66,7 @@ export interface Stat extends Described {
   words?: Record<string, string>;
 }
 
-/** The present value as a number, with a graph of its history in the background. */
+/** A panel with the current value as a number, and a sparkline in the background. */
 export function stat({ title, description, unit, limits, link, expression, words }: Stat): StatBuilder {
   const panel = new StatBuilder().title(title).description(description).unit(unit).span(4).height(4).datasource(DATASOURCE);
   panel.reduceOptions(new ReduceDataOptionsBuilder().calcs(['lastNotNull']));
@@ -88,7 +88,7 @@ export interface Table extends Described {
   value: string;
 }
 
-/** A table with a row for each present series. A click on a cell opens the link, which can use labels as `${__data.fields["<title>"]}`. */
+/** A table with a row for each current series. A click on a cell opens the link, which can use labels as `${__data.fields["<title>"]}`. */
 export function table({ title, description, unit, limits, link, expression, columns, value }: Table): TableBuilder {
   const panel = new TableBuilder().title(title).description(description).span(24).height(8).unit(unit).datasource(DATASOURCE);
   panel.thresholds(thresholds(limits));

@@ -184,7 +184,7 @@ export function panguDashboard(settings: Settings): Dashboard {
         ],
       }),
       graph({
-        title: 'Chunk servers that are missed',
+        title: 'Unreachable chunk servers',
         description:
           'Chunk servers with replicas that do not answer. They are away at first, and dead after ten minutes, when their chunks are copied to other nodes. One master must be in control.',
         unit: 'short',
@@ -194,7 +194,7 @@ export function panguDashboard(settings: Settings): Dashboard {
         ],
       }),
       graph({
-        title: 'Lacking',
+        title: 'Bytes to re-replicate',
         description: 'Bytes that must be copied until all missing replicas are restored, as far as there are enough servers.',
         unit: 'bytes',
         queries: [{ expression: max(series(HEALING.lackingBytes)), legend: 'lacking' }],
@@ -209,7 +209,7 @@ export function panguDashboard(settings: Settings): Dashboard {
         ],
       }),
       graph({
-        title: 'What healing did',
+        title: 'Replica repairs',
         description:
           'Per second: restored replicas, surplus replicas that were deleted, lost and damaged replicas, and files that the database does not know. If one disk causes most of them, replace it.',
         unit: 'ops',
@@ -227,7 +227,7 @@ export function panguDashboard(settings: Settings): Dashboard {
           'It should be 0. Otherwise the disks of nodes, or Nuwa, do not match the database, or there are chunk files that the database does not know. These are kept.',
         unit: 'short',
         queries: [
-          { expression: max(series(HEALING.storageMisfits), 'part'), legend: '{{part}} do not fit' },
+          { expression: max(series(HEALING.storageMisfits), 'part'), legend: '{{part}} mismatch' },
           { expression: max(series(HEALING.unknownChunks), 'node'), legend: 'unknown chunks on {{node}}' },
         ],
       }),

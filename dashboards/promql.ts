@@ -53,7 +53,7 @@ export function quantile<const M extends Histogram>(q: number, histogram: M, by:
 }
 
 export const sum = (expression: string, ...by: string[]): string => over('sum', expression, by);
-/** For metrics that several processes report for the whole cluster. They report the same value, so a sum would be wrong. */
+/** Use this for metrics that several processes report for the whole cluster. They report the same value, so a sum would be wrong. */
 export const max = (expression: string, ...by: string[]): string => over('max', expression, by);
 export const min = (expression: string, ...by: string[]): string => over('min', expression, by);
 export const count = (expression: string, ...by: string[]): string => over('count', expression, by);

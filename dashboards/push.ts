@@ -34,10 +34,10 @@ export async function pushDashboards(grafana: GrafanaPlace, dashboards: readonly
   return addresses;
 }
 
-/** Grafana answers quickly if it works. */
+/** Timeout of a request. A healthy Grafana responds much sooner. */
 const ANSWER_MS_MAX = 15_000;
 
-/** @returns the body of the answer; undefined if a GET returns 404. */
+/** @returns the response body; undefined if a GET returns 404. */
 async function askGrafana({ url, token, user }: GrafanaPlace, method: string, path: string, body?: object): Promise<object | undefined> {
   const what = `${method} ${path}`;
   const authorization = token ? `Bearer ${token}` : user ? `Basic ${Buffer.from(user).toString('base64')}` : undefined;

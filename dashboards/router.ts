@@ -4,7 +4,7 @@ import { like, quantile, rate, series, sum, top } from './promql.ts';
 
 const HERE = { application: like('$application') };
 
-/** Panels about the requests that the router passed on, for the dashboard of services. */
+/** Panels about the requests that the router proxied, for the Dayu dashboard. */
 export const requestPanels = () => [
   graph({
     title: 'Requests',

@@ -20,7 +20,7 @@ export function zhongkuiDashboard(settings: Settings): Dashboard {
         expression: orZero(sum(rate(ZHONGKUI_METRICS.refusals, HERE))),
       }).span(6),
       stat({
-        title: 'Turned away',
+        title: 'Rejected credentials',
         description:
           'Invalid credentials per second: forged, expired or revoked. If it stays above 0, a user or process has an old key, or none.',
         unit: 'reqps',
@@ -33,13 +33,13 @@ export function zhongkuiDashboard(settings: Settings): Dashboard {
         expression: min(series(ZHONGKUI_METRICS.tokenSeconds, HERE)),
       }).span(6),
       stat({
-        title: 'Oldest picture of revocations',
+        title: 'Oldest revocation list',
         description: 'Highest age of the revocation list in any process. At 30 s the process rejects all callers.',
         unit: 's',
         expression: max(series(ZHONGKUI_METRICS.revocationsAgeSeconds, HERE)),
       }).span(6),
       graph({
-        title: 'Credentials shown',
+        title: 'Credentials checked',
         description:
           'Checked credentials per second. Each connection sends them once per identity. If a process sends many, its connections keep breaking.',
         unit: 'reqps',
@@ -73,7 +73,7 @@ export function zhongkuiDashboard(settings: Settings): Dashboard {
         queries: [{ expression: max(series(ZHONGKUI_METRICS.revocations, HERE), 'role'), legend: '{{role}}' }],
       }),
       graph({
-        title: 'Age of the picture of revocations',
+        title: 'Age of the revocation list',
         description:
           'The list is confirmed every ten seconds. Above that, Nuwa is slow to answer. At 30 s the process rejects all callers until Nuwa answers.',
         unit: 's',
@@ -88,7 +88,7 @@ export function zhongkuiDashboard(settings: Settings): Dashboard {
       graph({
         title: 'Certificates',
         description:
-          'Time until the certificates of machines expire, by role. They are renewed when a third of their lifetime is left. Empty if the cluster does not use TLS.',
+          'Time until the host certificates expire, by role. They are renewed when a third of their lifetime is left. Empty if the cluster does not use TLS.',
         unit: 's',
         queries: [{ expression: min(series(ZHONGKUI_METRICS.certificateSeconds, HERE), 'role'), legend: '{{role}}' }],
       }),

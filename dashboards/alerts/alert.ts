@@ -19,7 +19,7 @@ export interface AlertGroup {
   alerts: readonly Alert[];
 }
 
-/** @returns a rule file for Prometheus. `runbooks`: base URL of the runbook pages. */
+/** Builds a Prometheus rule file. `runbooks` is the base URL of the runbook pages. */
 export function ruleFile(groups: readonly AlertGroup[], runbooks: string): object {
   return {
     groups: groups.map(({ name, alerts }) => ({

@@ -5,7 +5,7 @@ import type { AlertGroup } from './alert.ts';
 
 /** Longer than a careful rollout with a few waves takes. Rollouts that wait for a person should cause an alert too. */
 const STUCK_SECONDS = 1800;
-/** With the pauses before a restart, a process that always crashes at its start ends about 30 times in this time. */
+/** With the restart backoff, a process that always crashes on startup exits about 30 times in this window. */
 const CRASHES = { window: '15m', most: 4 };
 
 const NOT_HEALTHY = sum(
@@ -19,7 +19,7 @@ const NOT_HEALTHY = sum(
 const OF_SERVICES = { application: not('') };
 const byService = (expression: string): string => sum(expression, 'application', 'service');
 const requests = (status: string): string => byService(rate(ROUTER_METRICS.requests, { ...OF_SERVICES, status: like(status) }, '1m'));
-/** `offset`: such as ` offset 10m`. */
+/** Mean request latency by service. `offset` is a PromQL modifier, such as ` offset 10m`. */
 const meanSeconds = (window: string, offset = ''): string =>
   ['_sum', '_count']
     .map((part) => byService(`rate(${series(ROUTER_METRICS.requestSeconds, OF_SERVICES, part)}[${window}]${offset})`))
@@ -30,7 +30,8 @@ export const dayuAlerts: AlertGroup = {
   alerts: [
     {
       name: 'ServiceUnhealthy',
-      // For nine tenths of three minutes. Rollouts in a row, and the nodes of a long one, each count by themselves.
+      // Unhealthy in 90 % of the samples of three minutes. Counted per version and node, so that consecutive rollouts, or the nodes of a long one, do
+      // not add up.
       expression: sum(`${NOT_HEALTHY} and count_over_time((${NOT_HEALTHY})[3m:5s]) >= 33`, 'application', 'service'),
       severity: 'warning',
       summary: '{{ $value }} instances of {{ $labels.service }} of {{ $labels.application }} are not healthy',
@@ -41,13 +42,13 @@ export const dayuAlerts: AlertGroup = {
       name: 'ServiceCrashing',
       expression: `${sum(`increase(${series(DAYU_AGENT_METRICS.restarts)}[${CRASHES.window}])`, 'application', 'service')} > ${CRASHES.most}`,
       severity: 'warning',
-      summary: '{{ $labels.service }} of {{ $labels.application }} ends by itself again and again',
-      description:
-        'Its processes ended {{ $value | humanize }} times within 15 minutes. Each is started again, after longer and longer pauses of up to 30 s.',
+      summary: '{{ $labels.service }} of {{ $labels.application }} keeps exiting',
+      description: 'Its processes exited {{ $value | humanize }} times within 15 minutes. Each is restarted with a backoff of up to 30 s.',
     },
     {
       name: 'ServiceFailing',
-      // At least three errors a minute. The time is longer than the window, so that one short burst, as of a version that is rolled back, is no alert.
+      // Also requires three errors a minute. `for` is longer than the rate window, so that one short burst, such as from a version that is rolled
+      // back, does not fire.
       expression: `${requests('5xx')} / ${requests('[2-5]xx')} > 0.05 and ${requests('5xx')} > 0.05`,
       for: '90s',
       severity: 'critical',
@@ -57,7 +58,7 @@ export const dayuAlerts: AlertGroup = {
     },
     {
       name: 'ServiceSlow',
-      // Services differ too much for one limit, so each is compared with its own past.
+      // Services differ too much for one threshold, so each is compared with its own earlier latency.
       expression: `${meanSeconds('2m')} > 1 and ${meanSeconds('2m')} > 3 * ${meanSeconds('6h', ' offset 10m')} and ${requests('[2-5]xx|cut')} > 0.2`,
       for: '3m',
       severity: 'warning',

@@ -4,14 +4,14 @@ import type { AlertGroup } from './alert.ts';
 
 /** Longer than Pangu needs to replace a master or a chunk server. */
 export const DISK_WAIT_SECONDS_MAX = 60;
-/** In 15 minutes. It leaves room for a few restarts by hand. */
+/** Most boots in 15 minutes that raise no alert. Allows for a few manual restarts. */
 export const BOOTS_MAX = 5;
 
 const BOOTS = series(MACHINE_METRICS.boots);
 const SEEN_BOOTS = `increase(${BOOTS}[15m])`;
-/** A new keeper may boot the guest before its first scrape, and `increase` misses that boot. */
+/** A new keeper (the process that runs a guest) may boot the guest before its first scrape, and `increase` misses that boot. */
 const FIRST_BOOT = `(clamp_max(min_over_time(${BOOTS}[15m]), 1) unless ${BOOTS} offset 15m)`;
-/** Boots of each machine in the last 15 minutes, by all its keepers. Rounded, because `increase` extrapolates. */
+/** Boots of each guest in the last 15 minutes, summed over its keepers. Rounded, because `increase` extrapolates. */
 export const RECENT_BOOTS = `round(${sum(`(${SEEN_BOOTS} + ${FIRST_BOOT}) or ${SEEN_BOOTS} or ${FIRST_BOOT}`, 'machine')})`;
 
 export const ecsAlerts: AlertGroup = {
@@ -24,21 +24,21 @@ export const ecsAlerts: AlertGroup = {
       // Longer than a boot, or a start on another node.
       for: '5m',
       severity: 'critical',
-      summary: 'The machine {{ $labels.machine }} is down',
+      summary: 'The guest {{ $labels.machine }} is down',
       description: 'It should run, but for five minutes no keeper has reported a guest that runs and has accepted a login.',
     },
     {
       name: 'MachineDiskWaits',
       expression: `${max(series(MACHINE_METRICS.diskWaitSeconds), 'machine')} > ${DISK_WAIT_SECONDS_MAX}`,
       severity: 'critical',
-      summary: 'The disk of the machine {{ $labels.machine }} has waited {{ $value | humanizeDuration }} for Pangu',
-      description: 'Pangu is unreachable or full. No request fails, and all continue when Pangu works again. Do not restart the machine.',
+      summary: 'The disk of the guest {{ $labels.machine }} has waited {{ $value | humanizeDuration }} for Pangu',
+      description: 'Pangu is unreachable or full. No request fails, and all continue when Pangu works again. Do not restart the guest.',
     },
     {
       name: 'MachineKeepsBooting',
       expression: `${RECENT_BOOTS} > ${BOOTS_MAX}`,
       severity: 'warning',
-      summary: 'The machine {{ $labels.machine }} has booted {{ $value }} times in 15 minutes',
+      summary: 'The guest {{ $labels.machine }} has booted {{ $value }} times in 15 minutes',
       description: 'The guest or its keeper keeps crashing or restarting. Each crash loses what the guest has not synced.',
     },
   ],

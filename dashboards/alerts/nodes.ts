@@ -41,7 +41,7 @@ export const nodeAlerts: AlertGroup = {
     },
     {
       name: 'NodeSick',
-      // A node whose attempts fail rests for a minute, and is then tried again. So the value goes up and down.
+      // A node whose attempts fail is suspended for a minute and then tried again, so the gauge flaps and must be averaged.
       expression: `${max(`avg_over_time(${series(TUBO_METRICS.sick)}[4m])`, 'node')} > 0.5`,
       for: '2m',
       severity: 'warning',
@@ -59,7 +59,8 @@ export const nodeAlerts: AlertGroup = {
     },
     {
       name: 'DiskFilling',
-      // Extrapolate from the last hour, of which at least half must exist. A disk that is less than half full may receive a large file without an alert.
+      // Extrapolates from the last hour, and needs at least 30 minutes of samples. A disk that is less than half full may receive a large file
+      // without an alert.
       expression: `predict_linear(${FREE}[1h], 4 * 3600) < 0 and ignoring (kind) ${FREE_SHARE} < 0.5 and ${FREE} offset 30m`,
       for: '10m',
       severity: 'warning',

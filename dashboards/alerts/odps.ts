@@ -4,7 +4,7 @@ import type { AlertGroup } from './alert.ts';
 
 const WINDOW = '5m';
 const FAILED_SHARE = 0.05;
-/** A single query can fail because something restarts. */
+/** Minimum failure rate for the alert, because a restart can make a single query fail. */
 const FAILED_PER_SECOND = 3 / 300;
 const CONNECTIONS_SHARE = 0.9;
 

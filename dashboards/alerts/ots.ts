@@ -8,7 +8,7 @@ const oldestExpired = (offset = ''): string => max(`${series(OTS_METRICS.expired
 export const otsAlerts: AlertGroup = clientServiceAlerts(OTS, OTS_METRICS, [
   {
     name: 'TableRequestsLimited',
-    // In every minute of a quarter of an hour. Limits are there to smooth short bursts.
+    // Fires only if requests are throttled in each of 15 minutes, because throttling short bursts is the purpose of the limits.
     expression: `${sum(rate(OTS_METRICS.limited, {}, '1m'), 'kind', 'name')} > 0`,
     for: '15m',
     severity: 'warning',
@@ -17,7 +17,7 @@ export const otsAlerts: AlertGroup = clientServiceAlerts(OTS, OTS_METRICS, [
   },
   {
     name: 'IndexNotFilled',
-    // Over five minutes, so that a restart of the front does not begin the hour anew.
+    // The minimum over five minutes, so that a restart of the frontend does not reset the `for` timer.
     expression: `${max(`min_over_time(${series(OTS_METRICS.unfilled)}[5m])`, 'table', 'index')} == 1`,
     for: '1h',
     severity: 'warning',
@@ -26,7 +26,7 @@ export const otsAlerts: AlertGroup = clientServiceAlerts(OTS, OTS_METRICS, [
   },
   {
     name: 'ExpiredItemsStay',
-    // The age alone says nothing, because clients can write items that expired long ago.
+    // Fires if the oldest expiry time does not advance. Its age alone means nothing, because clients can write items that expired long ago.
     expression: `${oldestExpired()} == ${oldestExpired(' offset 30m')}`,
     for: '2m',
     severity: 'warning',

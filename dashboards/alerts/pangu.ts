@@ -16,7 +16,7 @@ export const panguAlerts: AlertGroup = {
     },
     {
       name: 'DiskSlow',
-      // Disks are checked every 30 s. A busy one needs some hundred milliseconds.
+      // Disks are probed every 30 s. A busy disk takes a few hundred milliseconds.
       expression: `${max(series(PANGU_CHUNK_METRICS.diskCheckSeconds), 'node', 'disk')} > 2`,
       for: '5m',
       severity: 'warning',

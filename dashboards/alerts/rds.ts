@@ -4,7 +4,7 @@ import type { AlertGroup } from './alert.ts';
 
 const WANTED = max(series(DATABASE_METRICS.instances), 'database');
 const DISK_LEVEL = max(series(KEEPER_METRICS.diskLevel), 'database');
-/** A day, and the time that a large backup takes. */
+/** Maximum age of the newest base backup: a day, plus the time that a large backup takes. */
 const BACKUP_SECONDS_MAX = 36 * 3_600;
 const LAG_BYTES_MAX = 64 * 1_048_576;
 
@@ -27,15 +27,15 @@ export const rdsAlerts: AlertGroup = {
       severity: 'warning',
       summary: 'Standbys of the database {{ $labels.database }} are missing: {{ $value }}',
       description:
-        'The next failure can stop its writes. If a node stays away for 10 minutes, its instance is replaced on another node that has room.',
+        'The next failure can stop its writes. If a node stays away for 10 minutes, its instance is replaced on another node with free capacity.',
     },
     {
       name: 'DatabaseStandbyLags',
       expression: `${max(series(KEEPER_METRICS.lagBytes), 'database', 'standby')} > ${LAG_BYTES_MAX}`,
       for: '5m',
       severity: 'warning',
-      summary: 'The standby of {{ $labels.database }} on {{ $labels.standby }} is {{ $value | humanize1024 }}B of log behind',
-      description: 'It gets no new connections for reads. If it has to take over, it must apply this log first.',
+      summary: 'The standby of {{ $labels.database }} on {{ $labels.standby }} is {{ $value | humanize1024 }}B of WAL behind',
+      description: 'It gets no new connections for reads. If it has to take over, it must replay this WAL first.',
     },
     {
       name: 'DatabaseAlmostFull',
@@ -52,7 +52,7 @@ export const rdsAlerts: AlertGroup = {
       severity: 'critical',
       summary: 'The database {{ $labels.database }} is full',
       description:
-        'An instance has reached its limit, or the disk of its node is nearly full. As the primary, it refuses writes until there is room.',
+        'An instance has reached its limit, or the disk of its node is nearly full. As the primary, it refuses writes until space is freed.',
     },
     {
       name: 'DatabaseConnectionsFull',
@@ -78,7 +78,7 @@ export const rdsAlerts: AlertGroup = {
       severity: 'warning',
       summary: 'The backups of the database {{ $labels.database }} fail',
       description:
-        'Its log is not archived, it has no recent base backup, or the trial restore failed. Log that waits counts against the limit of its disk.',
+        'Its WAL is not archived, it has no recent base backup, or the test restore failed. Unarchived WAL counts against its disk limit.',
     },
     {
       name: 'DatabaseCommitsCancelled',

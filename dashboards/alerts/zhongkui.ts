@@ -2,7 +2,7 @@ import { ZHONGKUI_METRICS } from '../../services/zhongkui/metrics.ts';
 import { series } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
-/** Zhongkui's limit (REVOCATION_FRESH_MS). When it is exceeded, the process rejects all callers. */
+/** Zhongkui's limit (REVOCATION_FRESH_MS). A process whose revocation list is older rejects all callers. */
 const REVOCATIONS_AGE_SECONDS_MAX = 30;
 /** Tokens are renewed at half of their lifetime, which is many days. If this little is left, renewal has failed for a long time. */
 const TOKEN_SECONDS_MIN = 2 * 86_400;
@@ -36,9 +36,9 @@ export const zhongkuiAlerts: AlertGroup = {
       expression: `${series(ZHONGKUI_METRICS.certificateSeconds)} < ${CERTIFICATE_SECONDS_MIN}`,
       for: '1m',
       severity: 'warning',
-      summary: 'The certificate of the machine of {{ $labels.role }} at {{ $labels.instance }} expires soon',
+      summary: 'The host certificate of {{ $labels.role }} at {{ $labels.instance }} expires soon',
       description:
-        'Renewal has failed for hours. When it expires, no new connections to or from the machine are possible. Open connections continue.',
+        'Renewal has failed for hours. When it expires, no new connections to or from the host are possible. Open connections continue.',
     },
   ],
 };
