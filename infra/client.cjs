@@ -1,4 +1,4 @@
-/** What `feitian/client` offers, see client.d.ts. Node does not load TypeScript from installed packages, so tsx does, at the first call. */
+/** Entry point of `feitian/client`; see client.d.ts. Node does not load TypeScript from installed packages, so tsx loads it at the first call. */
 let loaded;
 
 async function load() {

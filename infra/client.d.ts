@@ -51,9 +51,9 @@ export interface Pangu {
   attributes(path: string): Promise<Map<string, Uint8Array>>;
   setAttribute(path: string, name: string, value: Uint8Array | string): Promise<void>;
   removeAttribute(path: string, name: string): Promise<void>;
-  /** For files that are created below this directory from now on; null removes the setting. */
+  /** Sets the chunk size of future files below this directory; null removes the setting. */
   setChunkBytes(directory: string, chunkBytes: number | null): Promise<void>;
-  /** Makes all directories appear with exactly these files, in one step. With a `publishId` that succeeded before, it changes nothing. */
+  /** Atomically creates all these directories with exactly these files. Repeating a `publishId` that succeeded changes nothing. */
   publish(publishId: string, publications: Publication[]): Promise<void>;
 }
 
@@ -76,7 +76,7 @@ export interface WriteOptions {
 
 export interface PanguFile {
   readonly path: string;
-  /** Fewer bytes at the end of the file, none after it. */
+  /** Returns fewer bytes at the end of the file, and none beyond it. */
   read(position: number, length: number): Promise<Buffer>;
   /** Adds to the end. Returns when the data is in the send buffer. */
   write(bytes: Uint8Array): Promise<void>;
@@ -97,7 +97,7 @@ export interface PanguFile {
 
 export interface PanguLog {
   readonly path: string;
-  /** Adds a whole record of up to 1 MiB. When it returns, the record is on the disks of all live replicas, once. */
+  /** Appends a record of up to 1 MiB atomically. On return, the record is on the disks of all live replicas, exactly once. */
   append(record: Uint8Array | string): Promise<{ offset: number }>;
   close(): Promise<void>;
 }
@@ -131,12 +131,12 @@ export interface Nuwa {
   set(path: string, value: Uint8Array, options?: { version?: number }): Promise<{ version: number; revision: number }>;
   delete(path: string, options?: { version?: number; recursive?: boolean }): Promise<{ revision: number }>;
   list(path: string, options?: { stale?: boolean }): Promise<{ children: NuwaNode[]; revision: number }>;
-  /** All operations, or none. */
+  /** Applies all operations atomically. */
   transact(operations: readonly Operation[]): Promise<{ revision: number; results: { path?: string; version?: number }[] }>;
-  /** Every change once, in order. */
+  /** Yields every change once, in order. */
   watch(path: string, options?: { recursive?: boolean; afterRevision?: number; signal?: AbortSignal }): AsyncIterable<NuwaEvent>;
   watchOnce(path: string, options?: { recursive?: boolean; afterRevision?: number; signal?: AbortSignal }): Promise<NuwaEvent>;
-  /** First all nodes, then their changes. */
+  /** Yields a snapshot of all nodes, then their changes. */
   follow(path: string, options?: { recursive?: boolean; signal?: AbortSignal }): AsyncIterable<Followed>;
   lock(path: string, options?: { mode?: 'exclusive' | 'shared'; holder?: string; signal?: AbortSignal }): Promise<HeldLock>;
   /** Returns when this client is elected. */
@@ -145,20 +145,20 @@ export interface Nuwa {
     value: Uint8Array,
     options?: { signal?: AbortSignal },
   ): Promise<HeldLock & { setValue(value: Uint8Array): Promise<void> }>;
-  /** The leader and each new one; undefined while there is none. */
+  /** Yields the current leader and each new one; undefined while there is none. */
   observe(path: string, options?: { signal?: AbortSignal }): AsyncIterable<{ value: Uint8Array; token: number } | undefined>;
   barrier(
     path: string,
     parties: number,
   ): { enter(options?: { signal?: AbortSignal }): Promise<void>; leave(options?: { signal?: AbortSignal }): Promise<void> };
   sequence(path: string): { next(): Promise<number> };
-  /** An entry in `/services` for as long as this client runs. */
+  /** Registers an entry in `/services` for as long as this client runs. */
   register(
     service: string,
     instance: string,
     info: ServiceInfo,
   ): Promise<{ readonly path: string; update(info: ServiceInfo): Promise<void>; unregister(): Promise<void> }>;
-  /** The same for a path of your own. */
+  /** Like `register`, but for a path of your choice. */
   present(
     path: string,
     value: Uint8Array,
@@ -213,7 +213,7 @@ export interface NuwaEvent {
 export type Followed = { kind: 'snapshot'; nodes: NuwaNode[]; revision: number } | { kind: 'event'; event: NuwaEvent };
 
 export interface HeldLock {
-  /** Grows with every grant. Whatever the lock protects should refuse a token lower than the highest it has seen. */
+  /** Fencing token, which increases with every grant. The protected resource should refuse a token lower than the highest it has seen. */
   readonly token: number;
   /** Aborts when the lock is lost. */
   readonly lost: AbortSignal;

@@ -1,9 +1,9 @@
 /**
- * Copies the files of a running process as they are at one moment. The process is suspended (SIGSTOP), its files are copied, and it continues
- * (SIGCONT). The copy is in the state that a crash would leave, so a database that can recover from a crash can use it.
+ * Takes a crash-consistent copy of a running process's files: suspends the process (SIGSTOP), copies the files, and resumes it (SIGCONT). A database
+ * that can recover from a crash can use the copy.
  *
- * The process must continue even if this process dies. So a shell waits on a pipe that this process holds open. When the pipe closes, the shell
- * sends SIGCONT too. The process only stays suspended if both are killed at the same moment.
+ * The target must resume even if this process dies. So a guard shell waits on a pipe that this process holds open, and sends SIGCONT when the pipe
+ * closes. The target stays suspended only if this process and the shell are killed together.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:fs';
@@ -19,8 +19,8 @@ const LOOK_MS = 1;
 const MEANWHILE_MS_MAX = 5_000;
 
 /**
- * Runs `meanwhile` while the process is suspended; it may take some seconds. @returns how long the process was suspended. Errors: the process
- * ended, continued or did not stop; then the copies are useless.
+ * Runs `whileSuspended`, which may take a few seconds, before the copy. @returns how long the process was suspended. Throws if the process exited,
+ * resumed or did not stop; the copies are then useless.
  */
 export async function copyStopped(
   target: ProcessIdentity,
@@ -36,9 +36,9 @@ export async function copyStopped(
     sendSignal(target.pid, 'SIGSTOP');
     await untilStopped(target.pid);
     await inTime(meanwhile());
-    // On file systems that can share blocks, this takes no time, whatever the size.
+    // On file systems with reflinks, this is instant at any size.
     for (const file of files) await copyFile(file, join(directory, basename(file)), constants.COPYFILE_FICLONE);
-    // Check that nobody has killed or continued the process meanwhile, because it may then have written to its files.
+    // If the process was killed or resumed meanwhile, it may have written to its files.
     const stayed = (await isSameProcess(target.pid, target.startTime)) && (await isStopped(target.pid));
     if (!stayed) throw new Error(`process ${target.pid} continued or ended while its files were copied`);
     return { stoppedMs: Math.round(performance.now() - startedMs) };

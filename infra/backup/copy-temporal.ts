@@ -1,4 +1,4 @@
-/** The launcher's part of a backup: copies the database of its Temporal server, and takes a snapshot of Postgres at the same moment. */
+/** The launcher's part of a backup: copies the SQLite database of its Temporal server, and takes a Postgres snapshot at the same instant. */
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
@@ -11,7 +11,7 @@ export const TEMPORAL_FILES = ['temporal.db', 'temporal.db-wal'] as const;
 const COPY = 'copy-';
 
 export interface TemporalCopy {
-  /** Has copies of those `TEMPORAL_FILES` that exist. The caller removes it. */
+  /** Directory with the copies of the `TEMPORAL_FILES` that exist. The caller removes it. */
   directory: string;
   stoppedMs: number;
   /** Id of a Postgres snapshot that was taken while Temporal was suspended. Use it with `set transaction snapshot` within a minute. */
@@ -60,7 +60,7 @@ async function copyInTurn(supervisor: Supervisor, layout: Layout, databaseUrl: s
   }
 }
 
-/** Within this time the caller has started its transaction with the snapshot. Then the transaction that keeps it can end. */
+/** How long the exporting transaction stays open. The caller must import the snapshot within this time. */
 const SNAPSHOT_MS = 60_000;
 
 /** Connects in advance, so that taking the snapshot needs only two short statements. */
@@ -77,7 +77,7 @@ async function prepareSnapshot(databaseUrl: string): Promise<{ take(): Promise<s
     new Promise((resolve, reject) => {
       const kept = client.begin('isolation level repeatable read read only', async (sql) => {
         const [exported] = await sql<{ snapshot: string }[]>`select pg_export_snapshot() as snapshot`;
-        await prepareTransaction(sql); // a limit for idle transactions would end the snapshot
+        await prepareTransaction(sql); // an idle-in-transaction timeout would end the snapshot
         resolve(exported!.snapshot);
         // Keep the transaction open until the connection closes.
         await new Promise(() => {});

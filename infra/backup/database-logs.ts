@@ -4,12 +4,12 @@ import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { Keepers, Records } from '../../services/rds/client.ts';
 
-/** How long one database may delay the backup of all else. */
+/** How long one database may delay the rest of the backup. */
 const FLUSH_MS_MAX = 60_000;
 
 /**
- * Has each database archive its newest log. A backup has only the archive of a database, which otherwise lacks the commits of the last minute. A database that
- * fails does not stop the backup; `rds restore` says where its archive ends.
+ * Makes each RDS database archive its current WAL segment. A backup contains only a database's archive, which would otherwise lack the last minute's
+ * commits. A failing database does not stop the backup; `rds restore` reports where its archive ends.
  */
 export async function flushDatabaseLogs(services: { nuwa: NuwaClient; kuafu: KuafuClient; log: Logger }): Promise<void> {
   const flushes = (await new Records(services.nuwa).list()).map(async (database) => {

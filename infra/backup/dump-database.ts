@@ -1,6 +1,6 @@
 /**
- * Writes our tables into a backup, all in the state of one moment: a single transaction reads them while others keep writing. Each table becomes
- * a gzipped file in the text format of `copy`. This needs no Postgres program, so it works with any server.
+ * Dumps Feitian's tables into a backup from one consistent snapshot: a single transaction reads them while other clients keep writing. Each table
+ * becomes a gzipped file in the text format of `copy`. This needs no `pg_dump`, so it works with any server.
  */
 
 import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
@@ -26,8 +26,8 @@ export interface DumpProgress {
 }
 
 /**
- * @param prefix start of the names of its files in the store, ends with a slash
- * @param options.snapshot from `pg_export_snapshot`: the tables are saved as they were then
+ * @param prefix prefix of the file names in the store, ending with a slash
+ * @param options.snapshot id from `pg_export_snapshot`; the tables are dumped as of that snapshot
  */
 export async function dumpDatabase(
   url: string,
@@ -88,7 +88,7 @@ async function* counted<T>(entries: AsyncIterable<T>, count: () => void): AsyncI
   }
 }
 
-/** Counts the current contents of a table, to compare them with a dump. */
+/** Computes a table's current row count and fingerprint, for comparison with a dump. */
 export async function countTable(sql: Sql, shape: TableShape): Promise<TableCount> {
   const counter = new RowCounter();
   for await (const _ of readTable(sql, shape, counter));

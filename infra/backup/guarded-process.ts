@@ -2,8 +2,8 @@ import { type SpawnOptions, spawn } from 'node:child_process';
 import { open } from 'node:fs/promises';
 
 /**
- * The shell starts the server and waits on a pipe that this process holds open. When the pipe closes, also because this process was killed, it
- * stops the server.
+ * Shell script that starts a server and waits on a pipe held open by this process. When the pipe closes, even because this process was killed, the
+ * shell stops the server.
  */
 const guardWith = (signal: string): string =>
   `exec 3<&0; "$@" 3<&- & pid=$!; (read -r _ <&3; kill -${signal} $pid) & wait $pid; code=$?; kill $! 2>/dev/null; exit $code`;

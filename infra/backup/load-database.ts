@@ -82,7 +82,7 @@ export async function loadTable(sql: Sql, store: BackupStore, table: TableDump, 
     throw new BackupError('Damaged', `${table.file.name} has ${quantity(rows, 'row')}, but the manifest says ${table.rows}`);
 }
 
-/** Asks before a restore writes anything. Errors: BadConfig. */
+/** Checks that the database has no Feitian tables, before a restore writes anything. Errors: BadConfig. */
 export async function assertNoTables(url: string): Promise<void> {
   const client = connectForBackup(url);
   try {

@@ -1,4 +1,4 @@
-/** Loads one table of a dump next to the one in use, so that you can look at its rows and copy some of them back. */
+/** Loads one table of a dump next to the live table, so that an operator can inspect its rows and copy some back. */
 
 import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';

@@ -1,6 +1,6 @@
 /**
- * A backup copies chunks one after the other, so it would have the disk of a running machine as it never was. Therefore each disk has a clone beside it while the
- * tables are read, and a restore puts that clone in its place.
+ * A backup copies chunks one at a time, so the disk of a running ECS guest would be inconsistent. Each disk is therefore cloned while the tables are
+ * dumped, and a restore replaces the disk with its clone.
  */
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../../services/base/database.ts';
@@ -15,7 +15,10 @@ import { find } from '../../services/pangu/master/tree/inodes.ts';
 const cloneName = (set: string): string => `backup-${set}`;
 const PARALLEL_MAX = 8;
 
-/** Call it while deletions are held, so that the chunks of the clones stay. A disk that can't be cloned does not stop the backup; the restore names it. */
+/**
+ * Call this while chunk deletion is suspended, so that the clones' chunks survive. A disk that can't be cloned does not stop the backup; the restore
+ * reports it.
+ */
 export async function withClonedDisks<T>(services: DiskServices & { log: Logger }, set: string, readTables: () => Promise<T>): Promise<T> {
   const { nuwa, pangu, log } = services;
   const machines = await new Machines(nuwa).list();
@@ -24,7 +27,7 @@ export async function withClonedDisks<T>(services: DiskServices & { log: Logger 
     for (const { path } of await pangu.glob(`${DISKS_DIRECTORY}/*/${cloneName('*')}`))
       await pangu.rm(path, { force: true, skipTrash: true });
   };
-  await removeClones(); // of an attempt that was killed
+  await removeClones(); // left by a killed attempt
   try {
     await inParallel(
       machines.filter(({ phase }) => phase === undefined),
@@ -42,12 +45,12 @@ export async function withClonedDisks<T>(services: DiskServices & { log: Logger 
   }
 }
 
-/** In tables that were just loaded. It can run twice. @returns the machines whose disks the backup does not have as they were at one moment */
+/** Replaces each disk with its clone in freshly restored tables. Idempotent. @returns the guests whose disks have no consistent copy in the backup */
 export function useClonedDisks(db: Database, set: string): Promise<string[]> {
   return inTransaction(db, async (tx) => {
     const root = await find(tx, DISKS_DIRECTORY).catch(unless('ENOENT'));
     if (!root) return [];
-    // It also becomes the owner of the new disk, by which a second run knows it.
+    // The clone's name is also set as the new disk's owner, so that a second run recognises the disk as replaced.
     const mark = cloneName(set);
     const disks = await rows<{ directory: string; disk: string; owner: string; clone: string | null }>(
       tx,

@@ -1,4 +1,4 @@
-/** Our migrations one by one. A dump of an older version is loaded into the tables of that version, and then migrated. */
+/** Applies Feitian's migrations one by one, so that an older version's dump can be loaded into that version's tables and then migrated. */
 import { type MigrationMeta, readMigrationFiles } from 'drizzle-orm/migrator';
 import type postgres from 'postgres';
 import { MIGRATIONS_FOLDER, MIGRATIONS_SCHEMA } from '../database.ts';
@@ -10,7 +10,7 @@ const APPLIED = `"${MIGRATIONS_SCHEMA}"."__drizzle_migrations"`;
 export type Sql = postgres.ISql;
 
 export interface Migrations {
-  /** All schemas that have tables of ours. */
+  /** All schemas that contain Feitian's tables. */
   schemas: string[];
   /** The migrations up to `migratedTo`, and those after it. */
   split(migratedTo: number): { until: MigrationMeta[]; after: MigrationMeta[] };

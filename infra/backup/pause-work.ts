@@ -1,6 +1,6 @@
 /**
- * Pauses the schedules and workflows of a restored Temporal server, before any worker has seen them. The original cluster has gone on since the backup, and
- * may still run. What its jobs do outside, such as sending mails, must not happen again in the copy unless an operator asks for it.
+ * Pauses the schedules and workflows of a restored Temporal server before any worker sees them. The original cluster has moved on since the backup,
+ * and may still run. The external side effects of its jobs, such as sending mail, must not be repeated in the copy unless an operator asks for it.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -16,12 +16,12 @@ import { PAUSE_REASON, type PausedWork, pausedWork, type Run, TERMINATION_REASON
 import { OPEN } from '../temporal/running-workflows.ts';
 import { pauseWorkflows } from './pause-workflows.ts';
 
-/** These change no contents and reach nothing outside. A paused repair would also keep the next one from starting. */
+/** Workflow types that keep running: they change no contents and have no external effects. A paused repair would also block the next one. */
 const CONTINUED: readonly string[] = [...Object.values(PANGU_WORKFLOWS), OSS_WORKFLOWS.compact, OTS_WORKFLOWS.addIndex];
-/** These dealt with the original's state or its backups. The copy starts its own when it needs them. */
+/** Workflow types that concern the original's state or its backups. The copy starts its own when it needs them. */
 const TERMINATED: readonly string[] = [BACKUP_WORKFLOW, CARE_WORKFLOW, REMEDY_WORKFLOW_TYPE, OSS_WORKFLOWS.lifecycle, OTS_WORKFLOWS.expire];
 
-/** A workflow type that no worker has. */
+/** A workflow type that no worker implements. */
 const MARKER = 'restoreMarker';
 const LISTED_MS_MAX = 120_000;
 /** gRPC status code. */
@@ -61,8 +61,8 @@ export async function pauseWork(client: Client, startedAtMs: number): Promise<Pa
 }
 
 /**
- * Creates the schedule again, paused. A plain pause would keep the times that it has queued behind a running workflow, and start them after the resume. One that
- * a person had paused keeps its note, so it is not resumed with the others.
+ * Recreates the schedule, paused. A plain pause would keep the runs buffered behind a running workflow, and start them on resume. A schedule that a
+ * user had paused keeps its note, so it is not resumed with the others.
  */
 async function pauseSchedule(client: Client, scheduleId: string): Promise<void> {
   const { workflowService } = client;
@@ -81,7 +81,7 @@ async function pauseSchedule(client: Client, scheduleId: string): Promise<void> 
   await workflowService.createSchedule({ namespace, scheduleId, schedule, memo, searchAttributes, requestId: randomUUID() });
 }
 
-/** Ends the workflow if the copy has no use for it. @returns the workflow, if it must be paused */
+/** Terminates or deletes the workflow if the copy does not need it. @returns the workflow, if it must be paused */
 async function sortOut(
   client: Client,
   { workflowId, runId, type }: WorkflowExecutionInfo,
@@ -91,7 +91,7 @@ async function sortOut(
   const handle = client.workflow.getHandle(workflowId, runId);
   const now = await handle.describe().catch(unlessGone);
   if (now?.status.name !== 'RUNNING') return undefined;
-  // The backup that has saved this state finds that it is finished, and releases what it holds.
+  // The backup workflow that saved this state keeps running: it finds that its backup is complete, and releases what it holds.
   if (type === BACKUP_WORKFLOW && now.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts'))
     return undefined;
   if (now.startTime.getTime() >= startedAtMs && now.searchAttributes.TemporalScheduledById) await remove(client, now);
@@ -100,7 +100,7 @@ async function sortOut(
   return undefined;
 }
 
-/** Temporal updates its lists from a queue. When a workflow that starts now is listed, the earlier changes have been taken from that queue. */
+/** Temporal updates its visibility store from a queue. Once a newly started marker workflow is listed, all earlier changes have left that queue. */
 async function untilListsAreCurrent(client: Client): Promise<void> {
   const workflowId = `restore-${randomUUID()}`;
   const { firstExecutionRunId: runId } = await client.workflow.start(MARKER, { workflowId, taskQueue: workflowId });

@@ -1,9 +1,9 @@
 /**
  * Pauses workflows on a server that has no workers.
  *
- * If a workflow task is scheduled but not started, Temporal's pause fails that task. The SDK cannot replay such a history, so the workflow would never run again.
- * A task that is started does no harm, and no other can be scheduled beside it. So each workflow gets a signal, which schedules a task, and is paused while this
- * process holds that task.
+ * If a workflow task is scheduled but not started, Temporal's pause fails that task. The SDK cannot replay such a history, so the workflow would
+ * never run again. A started task does no harm, and no second task can be scheduled while it runs. So each workflow gets a signal, which schedules a
+ * task, and is paused while this process holds that task.
  */
 import { randomUUID } from 'node:crypto';
 import type { Client, WorkflowExecutionDescription } from '@temporalio/client';
@@ -11,9 +11,9 @@ import { ClusterError } from '../errors.ts';
 import { PAUSE_REASON, type Run, unlessGone } from '../temporal/paused-work.ts';
 import { hasEnded, runStatus } from '../temporal/running-workflows.ts';
 
-/** No workflow handles it. */
+/** A signal that no workflow handles. */
 const SIGNAL = 'feitianRestored';
-/** A poll waits for a minute. A task that a worker of the original had started comes again within two. */
+/** A poll waits for a minute. A task that one of the original's workers had started is redelivered within two minutes. */
 const EMPTY_POLLS_MAX = 3;
 const POLL_MS_MAX = 70_000;
 
@@ -22,12 +22,12 @@ const UNIMPLEMENTED = 12;
 /** temporal.api.enums.v1.WorkflowTaskFailedCause */
 const CAUSE = { resetStickyTaskQueue: 13, pausedBeforeStart: 39 };
 
-/** @returns those that the server cannot pause. Errors: StartFailed. */
+/** @returns the runs that the server cannot pause. Errors: StartFailed. */
 export async function pauseWorkflows(client: Client, workflows: readonly WorkflowExecutionDescription[]): Promise<Run[]> {
   const { workflowService } = client;
   const { namespace } = client.options;
   const unpausable: Run[] = [];
-  /** By task queue and run id. */
+  /** Runs with a scheduled workflow task, by task queue and run id. */
   const waiting = new Map<string, Map<string, Run>>();
   for (const workflow of workflows) {
     const { workflowId, runId, taskQueue } = workflow;
@@ -72,7 +72,7 @@ async function scheduleTask(client: Client, { workflowId, runId, raw }: Workflow
   return Boolean((await handle.describe()).raw.pendingWorkflowTask);
 }
 
-/** @returns false if the server has no such feature */
+/** @returns false if the server does not support pausing workflows */
 async function pause(client: Client, { workflowId, runId }: Run): Promise<boolean> {
   const { workflowService } = client;
   const { namespace } = client.options;
@@ -80,7 +80,7 @@ async function pause(client: Client, { workflowId, runId }: Run): Promise<boolea
     await workflowService.pauseWorkflowExecution({ namespace, workflowId, runId, reason: PAUSE_REASON, requestId: randomUUID() });
   } catch (error) {
     if ((error as { code?: number }).code === UNIMPLEMENTED) return false;
-    // It can have timed out just now.
+    // The workflow may have just timed out.
     if (hasEnded(await runStatus(client, workflowId, runId))) return true;
     throw error;
   }

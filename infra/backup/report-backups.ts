@@ -10,7 +10,7 @@ import { startLoop } from '../../services/base/loop.ts';
 import { createMetrics, tellWhenAsked } from '../../services/base/metrics.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 
-/** The alerts wait for hours, so this is often enough. */
+/** Poll interval. The alerts react only after hours, so this is often enough. */
 const ASK_MS = 30_000;
 /** Assumed interval when backups are made by hand. */
 const INTERVAL_MS_DEFAULT = 7 * 24 * 3600_000;

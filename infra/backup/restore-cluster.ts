@@ -1,12 +1,11 @@
 /**
- * Makes the directory of a cluster from a backup. `feitian up` can start it afterwards. Every file is checked against its checksum while it is
- * read.
+ * Creates a cluster's directory from a backup, ready for `feitian up`. Every file is verified against its checksum while it is read.
  *
- * Each finished step is recorded. An interrupted restore repeats the step that it was in and continues from there. Until everything is done,
- * `feitian up` refuses the directory.
+ * Each finished step is recorded. An interrupted restore repeats its current step and continues from there. Until everything is done, `feitian up`
+ * refuses the directory.
  *
- * The new cluster is independent of the original's processes: Nuwa is a new group with its own ports, and its fencing tokens are higher than all
- * old ones. Its schedules and workflows are paused, because the original may still run them.
+ * The new cluster is independent of the original's processes: Nuwa is a new group with its own ports, and its fencing tokens are higher than all old
+ * ones. Its schedules and workflows are paused, because the original may still run them.
  */
 
 import { existsSync } from 'node:fs';
@@ -47,7 +46,7 @@ export interface RestoreOptions {
   set?: string | undefined;
   /** Directory of the new cluster; empty or missing. */
   dir: string;
-  /** Restore the database from its archive to this moment, and everything else from the newest backup before it. */
+  /** Restore the database from its WAL archive to this point in time, and everything else from the newest earlier backup. */
   moment?: number | 'latest' | undefined;
   /** Use this Postgres instead of the cluster's own. `feitian up` also needs it, in FEITIAN_DATABASE_URL. */
   databaseUrl?: string | undefined;
@@ -85,7 +84,7 @@ const STEPS: Record<string, (restoring: Restoring) => Promise<string>> = {
   files: restoreFiles,
 };
 
-/** In the scratch directory: what the step `temporal` has paused, for the run that finishes the restore. */
+/** File in the scratch directory that lists what the `temporal` step paused, for the run that finishes the restore. */
 const PAUSED = 'paused.json';
 
 const stateSchema = z.object({ set: z.string(), done: z.array(z.string()) });
@@ -97,7 +96,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
   const manifest = await chooseSet(store, set, moment);
   if (moment !== undefined) {
     if (databaseUrl !== undefined)
-      throw new ClusterError('BadConfig', 'a moment can only be restored into the database of the cluster itself');
+      throw new ClusterError('BadConfig', "a point-in-time restore works only with the cluster's own database");
     await planMoment({ store, cluster: manifest.cluster, moment });
   }
   const scratch = join(dir, RESTORING);
@@ -123,7 +122,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
   return { manifest, paused };
 }
 
-/** @param before only consider backups whose database is not newer. Errors: BadStore. */
+/** Finds the named backup, or else the newest. Ignores backups whose database dump is newer than `before`. Errors: BadStore. */
 export async function chooseSet(store: BackupStore, set: string | undefined, before: number | 'latest' = 'latest'): Promise<Manifest> {
   await assertStore(store);
   const all = (await findSets(store)).flatMap(({ manifest }) => manifest ?? []);
@@ -134,7 +133,7 @@ export async function chooseSet(store: BackupStore, set: string | undefined, bef
   throw new BackupError(
     'BadStore',
     set === undefined
-      ? `${store.place} has no finished backup${all.length > 0 ? ' from before that moment' : ''}`
+      ? `${store.place} has no finished backup${all.length > 0 ? ' from before that time' : ''}`
       : `${store.place} has no finished backup ${set}; it has ${names || 'none'}`,
   );
 }
@@ -160,7 +159,7 @@ async function doneSteps(dir: string, stateFile: string, set: string): Promise<s
   return [];
 }
 
-/** Somebody may have mounted disks for parts of the new cluster. */
+/** An operator may have mounted empty disks for parts of the new cluster. */
 const isEmptyDisk = async (path: string): Promise<boolean> => (await isMountPoint(path)) && (await contentsOf(path)).length === 0;
 
 async function restoreConfiguration({ store, manifest, dir, scratch }: Restoring): Promise<string> {
@@ -188,7 +187,7 @@ async function restoreTemporal({ store, manifest, dir, scratch }: Restoring): Pr
     const name = file.name.slice(file.name.lastIndexOf('/') + 1).replace(/\.gz$/, '');
     await writeStored(store, file, join(work, name), gunzipped);
   }
-  // The clock of this machine can be behind the original's.
+  // This host's clock can be behind the original's.
   const startedAtMs = Math.max(Date.now(), Date.parse(manifest.endedAt));
   const paused = await withScratchTemporal(work, layoutOf(dir).logOf('temporal'), (client) => {
     settledNamespace(join(home, 'namespace'), client.options.namespace);
@@ -209,7 +208,7 @@ async function restoreDatabase({ store, manifest, dir, databaseUrl, checkTables 
   }
   if (moment !== undefined) {
     const restored = await restoreMoment({ clusterDir: dir, store, cluster: manifest.cluster, moment });
-    // The moment can be from before an upgrade, and the next step needs today's tables.
+    // The target time can predate an upgrade, and the next step needs the current schema.
     await withDatabase({ dir, databaseUrl }, migrateDatabase);
     return describeRestored(restored);
   }

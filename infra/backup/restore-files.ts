@@ -32,7 +32,7 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
       await dropOriginalsNotices(db);
       if (isLeftOut(files)) return `not in the backup: ${files.leftOut}`;
       const torn = await useClonedDisks(db, manifest.set);
-      const doubt = torn.length > 0 ? `; the disks of these machines may be damaged if they ran during the backup: ${torn.join(', ')}` : '';
+      const doubt = torn.length > 0 ? `; the disks of these guests may be damaged if they ran during the backup: ${torn.join(', ')}` : '';
       const nodes = (await nodesOf(layout, db)).map(({ id }) => ({ node: id, dataDir: layout.dataOf('pangu-chunk', id) }));
       let chunks = 0;
       const damaged: string[] = [];
@@ -54,15 +54,15 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
   });
 }
 
-/** The original sends its queued messages itself, and its alerts must not start remedies in the copy. */
+/** Drops the original's queued notifications, which it sends itself, and resolves its alerts, which must not start remedies in the copy. */
 async function dropOriginalsNotices(db: Queryable): Promise<void> {
   await db.execute(sql`delete from shennong.messages`);
   await db.execute(sql`update shennong.anomalies set state = 'resolved', ends_at = now(), updated_at = now() where state = 'firing'`);
 }
 
 /**
- * The nodes of the saved configuration. If the configuration is not in the backup, as for clusters on many machines, the nodes that have chunks;
- * they become nodes of the local cluster.
+ * The nodes of the saved configuration. If the backup has no configuration, as for multi-host clusters, the nodes that have chunks become the nodes
+ * of the local cluster.
  */
 async function nodesOf({ nodesFile }: Layout, db: Queryable): Promise<ClusterNodes> {
   const known = await readNodes(nodesFile);

@@ -34,9 +34,9 @@ export async function restoreNuwa({ store, manifest, dir, scratch }: Restoring):
 }
 
 /**
- * Writes `<dir>/<name>`: the contents of `file` in the state after all sessions have expired. Otherwise the sessions of the original cluster's processes would stay alive in the restored group
- * until they expire, and so would the addresses that these processes registered. For some seconds the new cluster would call processes of the old
- * one, which may still run and accepts the same keys.
+ * Writes to `<dir>/<name>` the snapshot `file` with all sessions expired. Otherwise the sessions of the original's processes, and the addresses that
+ * they registered, would live on in the restored group until their TTL. For some seconds the new cluster would call the old one, which may still run
+ * and accepts the same keys.
  */
 export async function endSessions(file: string, dir: string, name: string): Promise<void> {
   const { mark, state, events } = await loadSnapshot(file);

@@ -39,8 +39,8 @@ export async function readRestored(dir: string | undefined): Promise<Restored | 
 }
 
 /**
- * Whether data past its time must stay: objects under lifecycle rules, items with a time to live, and the backups of removed databases. It can be what the cluster
- * was restored for.
+ * Whether expired data must be kept: objects under lifecycle rules, items with a TTL, and the backups of removed databases. The cluster may have been
+ * restored to recover exactly that data.
  */
 export async function isExpiryPaused(dir: string | undefined): Promise<boolean> {
   return (await readRestored(dir))?.expiryPaused === true;

@@ -1,4 +1,4 @@
-/** Where a worker gets the parts of a backup: from the database, the Nuwa servers, and the launcher of its cluster. */
+/** Where a worker gets the parts of a backup: the database, the Nuwa servers, and the launcher of its cluster. */
 import { createReadStream } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ import { readRestored } from './restored-file.ts';
 
 export interface SourceOptions {
   cluster: string;
-  /** Directory of the local cluster; undefined if there is none, as on many machines. */
+  /** Directory of the local cluster; undefined in a multi-host deployment. */
   dir: string | undefined;
   databaseUrl: string | undefined;
   kuafu: KuafuClient;

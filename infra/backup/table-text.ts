@@ -10,8 +10,8 @@ export interface TableCount {
 }
 
 /**
- * Counts rows and sums up two checksums of each row. The sums do not depend on the order of rows, which differs between a table and its restored
- * copy. This detects accidental changes. Against deliberate ones, the stored file has a SHA-256.
+ * Counts rows and sums two checksums of each row. The sums do not depend on row order, which differs between a table and its restored copy. This
+ * detects accidental changes; the stored file's SHA-256 guards against deliberate ones.
  */
 export class RowCounter {
   #rows = 0;

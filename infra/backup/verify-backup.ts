@@ -117,9 +117,9 @@ export async function verifyBackup(options: {
 const PREFIX = 'feitian-verify-';
 
 /**
- * Makes a temporary directory. It contains the keys of the cluster, so it is also removed when this process is interrupted, and directories left
- * by killed processes are removed now.
- * `stopStart` stops a cluster that is still starting, which would create the directory again, and resolves when that is done.
+ * Creates the temporary cluster's directory. It will contain the cluster's keys, so it is also removed on interrupt, and directories left by killed
+ * processes are removed first. `abortStart` stops a cluster that is still starting, which would recreate the directory, and resolves when it has
+ * stopped.
  */
 async function ownDirectory(stopStart: () => Promise<unknown>): Promise<string> {
   for (const name of await readdir(tmpdir())) {
@@ -153,7 +153,10 @@ interface Found {
   databaseUrl: string;
 }
 
-/** Skips nodes that sessions owned, because they end with the sessions, and nodes that the running servers have changed. */
+/**
+ * Compares Nuwa's tree with the saved snapshot. Skips ephemeral, container and TTL nodes, which expire, and values that the running servers have
+ * changed.
+ */
 async function compareTree({ from, manifest, dir, nuwa }: Found): Promise<{ nodes: number; differences: string[] }> {
   const file = join(dir, 'nuwa', 'compared.snapshot');
   await writeStored(openStore(from), manifest.parts.nuwa.file, file);
@@ -171,7 +174,7 @@ async function compareTree({ from, manifest, dir, nuwa }: Found): Promise<{ node
   return { nodes, differences };
 }
 
-/** Reads each chunk as a backup does, but keeps only the checksum. */
+/** A store that discards its input, so that chunks can be read as in a backup just for their checksums. */
 const NOWHERE: ObjectStore = {
   put: async (_name, content) => {
     for await (const _ of content);

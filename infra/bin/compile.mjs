@@ -1,15 +1,15 @@
 /**
  * Compiles the `feitian` command once for each version of its sources.
  *
- * A local cluster has a dozen Node processes on a few cores. Started through tsx, each of them loads the tsx loader and compiles every file
- * again: 0.8 to 1.3 s of CPU time and 96 to 136 MB. Compiled in advance into one file per program, together with V8's code cache (see start.cjs),
- * it takes a quarter of that. The compiler is the esbuild that comes with tsx, so nothing else has to be installed.
+ * A local cluster has a dozen Node processes on a few cores. Started through tsx, each of them loads the tsx loader and compiles every file again:
+ * 0.8 to 1.3 s of CPU time and 96 to 136 MB. Compiled in advance into one file per program, together with V8's code cache (see start.cjs), it takes a
+ * quarter of that. The compiler is the esbuild that comes with tsx, so nothing else has to be installed.
  *
- * Most packages are bundled, also Temporal's worker: loading its 600 single files made a node of the cluster start 50 % slower.
+ * Most packages are bundled, including Temporal's worker: loading its 600 separate files made a node of the cluster start 50 % slower.
  *
- * Programs are compiled at the first start, not when the package is published. So a clone, an installed tarball and a git URL all work the same
- * way, and the bundled packages are those that npm installed on this machine. The result is in node_modules/.cache/feitian/<fingerprint of the
- * sources>, or in the user's cache directory if another user installed the package.
+ * Programs are compiled at the first start, not when the package is published. So a clone, an installed tarball and a git URL all work the same way,
+ * and the bundled packages are those that npm installed on this host. The result is in node_modules/.cache/feitian/<fingerprint of the sources>, or
+ * in the user's cache directory if another user installed the package.
  */
 import { createHash } from 'node:crypto';
 import { accessSync, constants, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -47,7 +47,8 @@ const KEEP_MS = 7 * 24 * 3600 * 1000;
 const KEEP_CODE_MS = 3600 * 1000;
 
 /**
- * Processes that a process of ours starts use its build, which saves them a look at two thousand sources. A build of another installation is ignored.
+ * Child processes reuse their parent's build (FEITIAN_BUILD), which saves a `stat` of two thousand sources. A build of another installation is
+ * ignored.
  *
  * @returns {Promise<string>} the path of the compiled `infra/cli/main.ts`; compiles it first if necessary
  */
@@ -66,7 +67,7 @@ export async function compiledTestProgram(source) {
   return join(await compiled([...SOURCES, 'test'], { [name]: relative(ROOT, fileURLToPath(source)) }), `${name}.js`);
 }
 
-/** Builds by programs. A process checks the sources only once. Later changes apply to the next process. */
+/** Build directories, by set of programs. A process checks the sources only once, so later changes apply to the next process. */
 const known = new Map();
 
 /** @returns the directory of the programs */
@@ -80,7 +81,7 @@ async function findOrBuild(sources, programs) {
   const name = fingerprint(sources, programs);
   const found = CACHES.map((cache) => join(cache, name)).find(isReadable);
   if (found) return found;
-  // Others who use this installation run the same build, whatever the umask of the first one.
+  // Other users of this installation run the same build, so it must be readable whatever this user's umask.
   const umask = process.umask(0o022);
   try {
     const cache = CACHES.find(isWritable);
@@ -183,8 +184,8 @@ async function build(directory, programs) {
 }
 
 /**
- * With `keepNames`, each closure is given its name whenever it is created, which makes it a slow kind of object. Only classes and constructors that esbuild has renamed
- * need that, for example errors.
+ * With `keepNames`, each closure's name is redefined whenever the closure is created, which makes it a slow object in V8. This patches the helper to
+ * name only the classes and constructors that esbuild has renamed, such as errors.
  */
 function nameOnlyClasses(file) {
   const helper = 'var __name = (target, value) => ';
@@ -222,8 +223,8 @@ const ownSources = {
 };
 
 /**
- * Packages also need their original paths to find files next to them. Their source maps are left empty, because nobody needs the lines of a
- * package.
+ * Keeps the original paths of bundled packages, which use them to find neighbouring files. Their source maps are left empty, because line numbers
+ * within packages are not needed.
  */
 const packages = {
   name: 'packages',
@@ -266,7 +267,7 @@ function tabulate(file) {
 
 const DIGITS = new Map([...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'].map((letter, digit) => [letter, digit]));
 
-/** Decodes a segment of a source map (ECMA-426): numbers are written in digits of five bits, lowest first, and the lowest bit is the sign. */
+/** Decodes the base64 VLQ numbers of a source map segment (ECMA-426): five bits per digit, least significant first, with the sign in the lowest bit. */
 function decodeNumbers(segment) {
   const numbers = [];
   let bits = 0;

@@ -9,7 +9,7 @@ const { createRequire, findSourceMap } = require('node:module');
 const { join } = require('node:path');
 const { Script } = require('node:vm');
 
-/** After this time a process has run most of the code that it needs to start, and even a short-lived container process is still running. */
+/** When the code cache is written. By then a process has run most of its startup code, and even a short-lived container process is still alive. */
 const KEEP_AFTER_MS = 1_000;
 
 /** Runs `<name>.code.js` of `directory`, a CommonJS module in its function. */
@@ -27,8 +27,8 @@ module.exports = function start(directory, name) {
 };
 
 /**
- * V8 rejects a cache that was made with other flags, so there is one for each combination. Roles share that of the command: parsing the program
- * and writing a cache costs a process 20 MB that it never gives back.
+ * V8 rejects a cache made with other flags, so each set of flags has its own. All roles share the command's cache: parsing the program and writing a
+ * cache costs a process 20 MB that it never releases.
  */
 function kindOfProcess() {
   const kind = JSON.stringify([process.execArgv, process.env.NODE_OPTIONS ?? '']);
@@ -60,10 +60,7 @@ function readIfThere(file) {
   }
 }
 
-/**
- * Makes stack traces show files and lines of the sources. The table for this is only read when it is first needed (see `tabulate` in
- * compile.mjs).
- */
+/** Maps stack traces to source files and lines. The line table is read on first use (see `writeLineTable` in compile.mjs). */
 function nameSources(filename) {
   let table;
   const sourceOf = (line) => {

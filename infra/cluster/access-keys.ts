@@ -12,9 +12,9 @@ import { writePrivateFile } from './private-file.ts';
 type Operations = ('read' | 'write' | 'run' | 'admin')[];
 
 /**
- * The administrator's access keys: one for S3 and DynamoDB clients, which may do everything with all buckets and tables, and one for SQL clients. A pair that no
- * longer works is replaced. Keys from a version without tables get their rights on them once, so that a right which is taken away later stays away.
- * @returns the user's name for SQL
+ * Ensures the administrator's access keys: one for S3 and DynamoDB clients, with full access to all buckets and tables, and one for SQL clients. A
+ * pair that no longer works is replaced. Keys from a version without OTS are granted table rights only once, so that a later revocation lasts.
+ * @returns the SQL user name
  */
 export async function ensureAccessKeys(
   { s3KeyFile, sqlKeyFile, sqlPasswordFile, tableRightsMark, adminKey }: Layout,
@@ -48,7 +48,7 @@ export async function ensureAccessKeys(
     await ensure(s3KeyFile, { [OSS_SERVICE]: ['read', 'write', 'admin'] }, ['read', 'write', 'admin']);
     const ofSql: Record<string, Operations> = {
       pangu: ['read', 'write'],
-      // Shared directories and quota groups.
+      // Access to shared directories and quota groups.
       fuxi: ['read', 'run'],
       [OSS_SERVICE]: ['read', 'write'],
       [ODPS_SERVICE]: ['read', 'write'],
@@ -66,6 +66,6 @@ async function readPair(file: string): Promise<KeyPair | undefined> {
   try {
     return keyPairSchema.parse(JSON.parse(await readFile(file, 'utf8')));
   } catch {
-    return undefined; // the first start, or a file that somebody has changed
+    return undefined; // the first start, or an edited file
   }
 }

@@ -21,7 +21,7 @@ export const settingsOf = (env: Readonly<Record<string, string>>): Record<string
 
 export class Adoption {
   readonly record: LauncherRecord & { ready: Ready };
-  /** Those that run and are not adopted yet, by name. */
+  /** Running processes that are not adopted yet, by name. */
   readonly #left: Map<string, Recorded>;
 
   private constructor(record: LauncherRecord & { ready: Ready }, running: readonly Recorded[]) {
@@ -29,7 +29,7 @@ export class Adoption {
     this.#left = new Map(running.map((each) => [each.name, each]));
   }
 
-  /** Undefined if the cluster has to start anew: nothing runs, it was starting or stopping, or it runs another build. */
+  /** Undefined if the cluster needs a fresh start: nothing runs, it was starting or stopping, or it runs another build. */
   static async find(record: LauncherRecord | undefined, own: Pick<Ready, 'dir' | 'build'>): Promise<Adoption | undefined> {
     const ready = record?.ready;
     if (!ready || ready.dir !== own.dir || ready.build !== own.build) return undefined;
@@ -44,13 +44,13 @@ export class Adoption {
     return [...this.#left.values()];
   }
 
-  /** Gives this process the settings of the old launcher, in place of its own. */
+  /** Replaces this process's settings with those of the old launcher. */
   useSettings(): void {
     for (const name of Object.keys(process.env)) if (isSetting(name)) delete process.env[name];
     Object.assign(process.env, this.record.ready.settings);
   }
 
-  /** Errors: StartFailed. */
+  /** Adopts the process if it still runs, and otherwise starts it. Errors: StartFailed. */
   async start(supervisor: Supervisor, spec: ProcessSpec): Promise<void> {
     const name = processName(spec.role, spec.node ?? spec.instance);
     const running = this.#left.get(name);
@@ -60,7 +60,7 @@ export class Adoption {
     else await supervisor.start(spec);
   }
 
-  /** Stops those that were not planned, such as a Prometheus that is no longer on PATH. */
+  /** Stops the running processes that the plan lacks, such as a Prometheus that has been removed from PATH. */
   async endOthers(): Promise<void> {
     await endProcesses(this.left);
     this.#left.clear();

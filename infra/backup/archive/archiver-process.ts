@@ -1,4 +1,4 @@
-/** The archiver as a process of a local cluster. */
+/** Role name of the WAL archiver in a local cluster. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Archiver } from '../../../services/archive/archiver.ts';
@@ -15,10 +15,7 @@ export const ARCHIVER = 'archiver';
 
 const ENTRY = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
 
-/**
- * @returns a function that starts the archiver if the cluster's directory says that archiving is on; `undefined` if the cluster uses an external
- * database
- */
+/** @returns a function that starts the archiver process; `undefined` if the cluster uses an external database */
 export function archiverStart(
   { layout, shape, start }: StartContext,
   env: ProcessSpec['env'],
@@ -33,13 +30,13 @@ export function archiverStart(
     log: layout.logOf(ARCHIVER),
     ready: 'message',
     stopSignal: 'SIGTERM',
-    // Postgres hands over the end of its log while it stops, so the archiver must stop after it.
+    // Postgres archives its last WAL segment while it shuts down, so the archiver must stop after Postgres.
     stopTier: STOP_TIERS.engines + 1,
   };
   return () => start(spec);
 }
 
-/** Runs until a signal ends it. */
+/** Main function of the archiver process. Runs until SIGTERM or SIGINT. */
 export async function runArchiver(env: Readonly<Record<string, string | undefined>>): Promise<void> {
   const { FEITIAN_DIR: clusterDir, FEITIAN_CLUSTER: cluster, FEITIAN_DATABASE_URL: databaseUrl } = env;
   const settings = clusterDir && readArchiveSettings(clusterDir);

@@ -1,4 +1,4 @@
-/** Parses moments as users write them. */
+/** Parses the target time of a point-in-time restore, as users write it. */
 const UNITS_MS: Readonly<Record<string, number>> = { second: 1_000, minute: 60_000, hour: 3_600_000, day: 86_400_000 };
 const AGO = /^(\d+) (second|minute|hour|day)s? ago$/;
 const CLOCK = /^\d{1,2}:\d\d(:\d\d)?$/;
@@ -7,8 +7,8 @@ const DATE = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d{1,2}):(\d\d)(?::(\d\d)(?:\.(\d{1,
 export const MOMENT_EXAMPLES = '"2026-12-21 10:30", 2026-12-21T10:30:00Z, 10:30, "10 minutes ago" or latest';
 
 /**
- * Text without a time zone is local time. A time without a date is today. @returns `undefined` for anything else, also for dates that do not
- * exist
+ * A timestamp without a time zone is local time, and a time without a date is today.
+ * @returns epoch milliseconds or 'latest'; `undefined` for invalid text, including dates that do not exist
  */
 export function parseMoment(text: string, nowMs: number): number | 'latest' | undefined {
   const given = text.trim().toLowerCase();
@@ -32,7 +32,7 @@ function parseDate(text: string): number | undefined {
   const ms = Number((found[7] ?? '').padEnd(3, '0').slice(0, 3));
   const zone = found[8];
   const utc = Date.UTC(year, month - 1, day, hour, minute, second, ms);
-  // `Date` would accept a day or hour that is too large and count on into the next month or day.
+  // `Date` would roll an out-of-range day or hour over into the next month or day.
   const isReal = new Date(utc).toISOString().startsWith(`${found[1]}-${found[2]}-${found[3]}`) && hour < 24 && minute < 60 && second < 60;
   if (!isReal) return undefined;
   if (zone === undefined) return new Date(year, month - 1, day, hour, minute, second, ms).getTime();

@@ -1,6 +1,6 @@
 /**
- * A database as it was at a moment, to be read while the original keeps running. Its Postgres has no port, only a socket in a directory that only its user can
- * enter. It ends with this process.
+ * Opens a temporary copy of a database as it was at a point in time, to be read while the original keeps running. The copy's Postgres has no TCP
+ * port, only a socket in a directory private to its user. It exits with this process.
  */
 import { mkdir, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
@@ -18,16 +18,16 @@ import { canEnter, postgresUser } from '../../setup/postgres-user.ts';
 import { startPastPostgres } from './past-postgres.ts';
 import { makeScratch, removeLeftScratch, removeScratch } from './scratch-directory.ts';
 
-/** The disk may be that of the original, which drops its log below 512 MiB. */
+/** Disk space to leave free. The original database may share the disk, and drops its WAL when less than 512 MiB is free. */
 const FREE_BYTES_MIN = 1024 * 1_048_576;
 const LOOK_AT_DISK_MS = 1_000;
 
-/** Removes the files that killed processes have left. */
+/** Removes the copies that killed processes have left behind. */
 export async function removeLeftPasts(directory: string): Promise<void> {
   for (const parent of [directory, await publicDirectory()]) await removeLeftScratch(parent);
 }
 
-/** `directory`: for its files, if the user of Postgres can enter it. See `Machine.openPast`. */
+/** The copy is stored in `directory` if the Postgres user can enter it, and otherwise next to its socket. */
 export async function openPast(directory: string, { span, moment, user, database, ...request }: PastRequest): Promise<OpenDatabase> {
   const closers = new Closers();
   const isFull = new AbortController();
@@ -65,7 +65,7 @@ export async function openPast(directory: string, { span, moment, user, database
   }
 }
 
-/** The Postgres that Feitian brings, if it has this major version. */
+/** Directory of the Postgres binaries for a major version. Prefers the bundled Postgres. */
 async function programsOf(version: number): Promise<string> {
   const brought = await postgresPrograms().catch(() => undefined);
   return (await databasePrograms(hostname()).postgres({ version, tools: false }, brought && dirname(brought.postgres))).bin;
@@ -77,7 +77,7 @@ async function assertRoom(path: string, bytes: number): Promise<void> {
   const lack = `${dirname(path)} on ${hostname()} has only ${formatBytes(bavail * bsize)} free`;
   throw new ArchiveError(
     'NotPossible',
-    `a restore needs room for a copy of the database and ${formatBytes(FREE_BYTES_MIN)} more, but ${lack}`,
+    `a restore needs space for a copy of the database and ${formatBytes(FREE_BYTES_MIN)} more, but ${lack}`,
   );
 }
 

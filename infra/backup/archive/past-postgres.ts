@@ -1,4 +1,4 @@
-/** The Postgres of open-past.ts. Its files are thrown away afterwards, so it syncs nothing and stops without a checkpoint. */
+/** Options for the temporary Postgres of open-past.ts. Its files are discarded afterwards, so it runs without fsync and stops without a checkpoint. */
 import { spawn } from 'node:child_process';
 import { chown, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,9 +21,12 @@ export interface PastPostgres {
   signal: AbortSignal;
 }
 
-/** The shell ends Postgres when the pipe from this process closes, also after a kill. It opens the log itself, because nobody may be left to read a pipe. */
+/**
+ * Shell wrapper that stops Postgres when the pipe from this process closes, even after SIGKILL. The shell opens the log file itself, because an
+ * output pipe might have no reader left.
+ */
 const GUARD = 'exec 3<&0 >"$1" 2>&1; shift; "$@" 3<&- & pid=$!; (read -r _ <&3; kill -QUIT $pid) & wait $pid; kill $! 2>/dev/null';
-/** Only names the socket. */
+/** Used only in the socket's file name. */
 const PORT = 5432;
 
 const SETTINGS = {
@@ -35,18 +38,18 @@ const SETTINGS = {
   fsync: 'off',
   autovacuum: 'off',
   archive_mode: 'off',
-  // A subscription in a copy would take changes away from the original.
+  // A logical replication subscription in the copy would consume changes meant for the original.
   max_logical_replication_workers: '0',
-  // Each page of items follows the primary key, whatever the statistics say.
+  // Forces paginated reads of items to use the primary key index, whatever the statistics say.
   enable_seqscan: 'off',
   enable_bitmapscan: 'off',
   jit: 'off',
 };
 
-/** Resolves when the log is replayed. Errors: RecoveryFailed, the reason of the signal. */
+/** Resolves when the WAL is replayed. Errors: RecoveryFailed, or the signal's abort reason. */
 export async function startPastPostgres(past: PastPostgres, recovery: Readonly<Record<string, string>>): Promise<OpenDatabase> {
   const { bin, dataDir, sockets, runAs, user, database, signal } = past;
-  // The settings of the original may name files and libraries that are not here.
+  // The original's configuration may refer to files and libraries that this host lacks.
   const files = { 'postgresql.conf': '', 'postgresql.auto.conf': '', 'pg_ident.conf': '', 'pg_hba.conf': 'local all all trust\n' };
   for (const [name, text] of Object.entries(files)) {
     await writeFile(join(dataDir, name), text, { mode: 0o600 });
@@ -61,7 +64,7 @@ export async function startPastPostgres(past: PastPostgres, recovery: Readonly<R
   guard.stdin.on('error', () => {}); // it has already exited
   let hasEnded = false;
   const ended = new Promise((resolve) => guard.once('error', resolve).once('exit', resolve)).then(() => (hasEnded = true));
-  // As in `openDatabase`.
+  // Parses `bigint` as a number, like `openDatabase`.
   const types = { bigint: { to: 20, from: [20], parse: Number, serialize: String } };
   const client = postgres({ host: sockets, port: PORT, user, database, types, max: 2, backoff: false, onnotice: () => {} });
   const close = async (): Promise<void> => {
@@ -82,7 +85,7 @@ export async function startPastPostgres(past: PastPostgres, recovery: Readonly<R
   }
 }
 
-/** Postgres says so in the eighth line of this file. */
+/** Postgres writes its status to the eighth line of `postmaster.pid`. */
 const isReady = async (dataDir: string): Promise<boolean> =>
   (await readFile(join(dataDir, 'postmaster.pid'), 'utf8').catch(() => '')).split('\n')[7]?.trim() === 'ready';
 

@@ -1,6 +1,6 @@
 /**
- * A Postgres that replays the log over an unpacked base backup and then stops. It has no port, only a socket in a directory that only its user
- * can enter. So it needs no password, and the cluster's password can be set through it.
+ * Runs a Postgres that replays the WAL over an unpacked base backup and then stops. It has no TCP port, only a socket in a directory private to its
+ * user. So it needs no password, and the cluster's password can be set through it.
  */
 import { chown, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -36,7 +36,7 @@ export async function replay(options: ReplayOptions): Promise<number | undefined
     if (runAs) await chown(sockets, runAs.uid, runAs.gid);
     return await replayLog({ ...options, dataDir, runAs }, async (recovery, target) => {
       const replayedMs = await run(options, sockets, recovery);
-      // Postgres does not note the time of the commit at which it stops.
+      // Postgres does not record the time of the commit at which recovery stops.
       return target ? target.atMs : replayedMs;
     });
   } finally {
@@ -87,7 +87,7 @@ const inDatabaseAt =
     return use(sql).finally(() => sql.end({ timeout: 1 }));
   };
 
-/** Waits until the log is replayed, without a time limit, and sets the cluster's password. */
+/** Waits, without a timeout, until the WAL is replayed, and sets the cluster's password. @returns the time of the last replayed commit */
 async function finish({ password }: PostgresHome, sockets: string, ended: Promise<unknown>): Promise<number | undefined> {
   const over = ended.then(() => {
     throw ENDED;

@@ -1,12 +1,11 @@
 /**
- * Restores a cluster's database to a moment of the past. It unpacks a base backup into a new data directory and starts a Postgres there, which
- * nobody else can reach, to replay the log up to that moment. Only then does the new directory replace the old one, which is kept under another
- * name.
+ * Point-in-time recovery of a cluster's database. Unpacks a base backup into a new data directory and starts a private Postgres there to replay the
+ * WAL up to the target time. Only then does the new directory replace the old one, which is kept under another name.
  *
  *     postgres.restoring ──► postgres.restored ──► postgres ──► postgres.before-<time>
  *       in progress           complete              in use       the previous database
  *
- * If `postgres` is a mount point, all of this happens in it, because a mount point cannot be renamed.
+ * If `postgres` is a mount point, all of this happens inside it, because a mount point cannot be renamed.
  */
 
 import { lstat, mkdir, rm } from 'node:fs/promises';
@@ -62,7 +61,7 @@ export function describeRestored({ lastTransactionMs }: RestoredMoment): string 
   return `up to the transaction of ${formatTime(lastTransactionMs)}`;
 }
 
-/** Finds what a moment can be restored from. Changes nothing. Errors: NoMoment, with the moments that can be restored. */
+/** Finds the base backup and WAL segments needed for the target time. Changes nothing. Errors: NoMoment, which lists the restorable times. */
 export async function planMoment({ store, cluster, moment }: Pick<RestoreMomentOptions, 'store' | 'cluster' | 'moment'>): Promise<Span> {
   const series = await readSeries(store);
   return spanFor(
@@ -71,7 +70,7 @@ export async function planMoment({ store, cluster, moment }: Pick<RestoreMomentO
   );
 }
 
-/** Errors: NoMoment, NotPossible (the cluster is running), Damaged, RecoveryFailed. The old database stays in its place until the last step. */
+/** Errors: NoMoment, NotPossible (the cluster is running), Damaged, RecoveryFailed. The old database is untouched until the last step. */
 export async function restoreMoment(options: RestoreMomentOptions): Promise<RestoredMoment> {
   const { clusterDir, store, moment, onStep = () => {} } = options;
   await assertDown(clusterDir);

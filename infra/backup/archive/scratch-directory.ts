@@ -1,4 +1,4 @@
-/** Directories for the files of a temporary Postgres. Each has its process in its name, so what a killed process has left can be removed. */
+/** Data directories of a temporary Postgres. Each name includes the owner's pid, so that the leftovers of a killed process can be removed. */
 import { createHash } from 'node:crypto';
 import { chown, mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,13 +7,13 @@ import type { UserIds } from '../../../services/base/run-program.ts';
 
 const NAME = /^past-(\d+)-/;
 
-/** It is short, because the path of a socket can have at most 104 bytes. */
+/** Name prefix from a process's pid and start time. Kept short, because a socket path can have at most 104 bytes. */
 async function prefixOf(pid: number): Promise<string> {
   const started = createHash('sha256').update((await processStartTime(pid)) ?? '');
   return `past-${pid}-${started.digest('hex').slice(0, 6)}-`;
 }
 
-/** Only the user of Postgres can enter it. */
+/** Creates a directory that only the Postgres user can enter. */
 export async function makeScratch(parent: string, runAs: UserIds | undefined): Promise<string> {
   await mkdir(parent, { recursive: true, mode: 0o700 });
   const path = await mkdtemp(join(parent, await prefixOf(process.pid)));
@@ -21,10 +21,10 @@ export async function makeScratch(parent: string, runAs: UserIds | undefined): P
   return path;
 }
 
-/** A Postgres that is ending may still write there. */
+/** Retries, because a Postgres that is shutting down may still write there. */
 export const removeScratch = (path: string): Promise<void> => rm(path, { recursive: true, force: true, maxRetries: 10 });
 
-/** Removes those of processes that have ended. */
+/** Removes the scratch directories of processes that have exited. */
 export async function removeLeftScratch(parent: string): Promise<void> {
   for (const name of await readdir(parent).catch(() => [])) {
     const pid = NAME.exec(name)?.[1];

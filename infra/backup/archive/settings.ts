@@ -1,4 +1,4 @@
-/** The archive settings in a cluster's directory, and the settings of Postgres for them. */
+/** The WAL archiving settings in a cluster's directory. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -11,9 +11,9 @@ const settingsSchema = z.object({
   clusterDir: z.string(),
   /** The backup directory. The archive is below `archive/` in it. */
   directory: z.string(),
-  /** How far back every moment can be restored. */
+  /** Retention: how far back a point-in-time restore can go. */
   keepMs: z.number().positive(),
-  /** The series that the archiver continues at its next start; see moments.ts. Without one it starts a new series. */
+  /** The WAL series that the archiver continues at its next start. If unset, it starts a new series. */
   series: z.string().optional(),
 });
 export type ArchiveSettings = z.output<typeof settingsSchema>;
@@ -41,7 +41,7 @@ export function writeArchiveSettings(clusterDir: string, settings: Omit<ArchiveS
   writePrivateFile(settingsFile(clusterDir), `${JSON.stringify({ ...settings, clusterDir }, undefined, 2)}\n`);
 }
 
-/** Close and store the current log file at least this often, even if it is not full. Limits what a lost disk can cost. */
+/** Postgres archives the current WAL segment at least this often, even if it is not full. Bounds the data lost with a disk. */
 const CLOSE_AFTER_S = 60;
 
 /** Additional Postgres settings for archiving. */
