@@ -128,8 +128,8 @@ function fingerprint(sources, programs) {
   };
   for (const folder of sources) if (statSync(join(ROOT, folder), { throwIfNoEntry: false })) walk(join(ROOT, folder));
   // npm's list of installed packages: below node_modules in a clone, or one directory above an installed package.
-  for (const place of ['node_modules', '..']) {
-    const packages = statSync(join(ROOT, place, '.package-lock.json'), { throwIfNoEntry: false });
+  for (const directory of ['node_modules', '..']) {
+    const packages = statSync(join(ROOT, directory, '.package-lock.json'), { throwIfNoEntry: false });
     hash.update(`${packages?.size} ${packages?.mtimeMs}\n`);
   }
   hash.update(readFileSync(fileURLToPath(import.meta.url)));
@@ -147,12 +147,12 @@ function ownCaches() {
 async function build(directory, programs) {
   const fromTsx = createRequire(createRequire(import.meta.url).resolve('tsx/package.json'));
   const esbuild = fromTsx('esbuild');
-  const aside = `${directory}.${process.pid}`;
-  mkdirSync(aside, { recursive: true });
+  const temporary = `${directory}.${process.pid}`;
+  mkdirSync(temporary, { recursive: true });
   try {
     await esbuild.build({
       entryPoints: Object.fromEntries(Object.entries(programs).map(([name, source]) => [`${name}.code`, join(ROOT, source)])),
-      outdir: aside,
+      outdir: temporary,
       absWorkingDir: ROOT,
       bundle: true,
       external: NOT_COMPILED,
@@ -171,13 +171,13 @@ async function build(directory, programs) {
     });
     const start = JSON.stringify(fileURLToPath(new URL('start.cjs', import.meta.url)));
     for (const name of Object.keys(programs)) {
-      writeFileSync(join(aside, `${name}.js`), `require(${start})(__dirname, '${name}');\n`);
-      nameOnlyClasses(join(aside, `${name}.code.js`));
-      tabulate(join(aside, `${name}.code.js`));
+      writeFileSync(join(temporary, `${name}.js`), `require(${start})(__dirname, '${name}');\n`);
+      nameOnlyClasses(join(temporary, `${name}.code.js`));
+      writeLineTable(join(temporary, `${name}.code.js`));
     }
-    renameSync(aside, directory);
+    renameSync(temporary, directory);
   } catch (error) {
-    rmSync(aside, { recursive: true, force: true });
+    rmSync(temporary, { recursive: true, force: true });
     // Another process has finished the same build first.
     if (!['EEXIST', 'ENOTEMPTY'].includes(error.code)) throw error;
   }
@@ -243,7 +243,7 @@ const packages = {
  * Reading the source map of a program takes a second, during which a server that logs its first error would be blocked. So it is converted to a
  * table with two numbers per line of the program: the index of the source file, or -1, and the line in it.
  */
-function tabulate(file) {
+function writeLineTable(file) {
   const map = JSON.parse(readFileSync(`${file}.map`, 'utf8'));
   const lines = map.mappings.split(';');
   const table = new Int32Array(2 * lines.length).fill(-1);
@@ -265,15 +265,17 @@ function tabulate(file) {
   rmSync(`${file}.map`);
 }
 
-const DIGITS = new Map([...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'].map((letter, digit) => [letter, digit]));
+const DIGITS = new Map(
+  [...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'].map((character, digit) => [character, digit]),
+);
 
 /** Decodes the base64 VLQ numbers of a source map segment (ECMA-426): five bits per digit, least significant first, with the sign in the lowest bit. */
 function decodeNumbers(segment) {
   const numbers = [];
   let bits = 0;
   let shift = 0;
-  for (const letter of segment) {
-    const digit = DIGITS.get(letter);
+  for (const character of segment) {
+    const digit = DIGITS.get(character);
     bits += (digit & 31) << shift;
     shift += 5;
     if (digit & 32) continue;

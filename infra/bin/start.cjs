@@ -10,17 +10,17 @@ const { join } = require('node:path');
 const { Script } = require('node:vm');
 
 /** When the code cache is written. By then a process has run most of its startup code, and even a short-lived container process is still alive. */
-const KEEP_AFTER_MS = 1_000;
+const SAVE_AFTER_MS = 1_000;
 
 /** Runs `<name>.code.js` of `directory`, a CommonJS module in its function. */
 module.exports = function start(directory, name) {
   const filename = join(directory, `${name}.code.js`);
-  const kept = join(directory, `${name}-${kindOfProcess()}.v8`);
-  const cachedData = readIfThere(kept);
+  const cacheFile = join(directory, `${name}-${flagsHash()}.v8`);
+  const cachedData = readIfExists(cacheFile);
   // The program is pure ASCII.
   const script = new Script(readFileSync(filename, 'latin1'), { filename, cachedData });
-  if (!cachedData || script.cachedDataRejected) keepCode(script, kept);
-  nameSources(filename);
+  if (!cachedData || script.cachedDataRejected) saveCodeCache(script, cacheFile);
+  mapStackTraces(filename);
   const module = { exports: {} };
   // Packages are resolved from this file, wherever the compiled program is stored.
   script.runInThisContext()(module.exports, createRequire(__filename), module, filename, directory);
@@ -30,29 +30,29 @@ module.exports = function start(directory, name) {
  * V8 rejects a cache made with other flags, so each set of flags has its own. All roles share the command's cache: parsing the program and writing a
  * cache costs a process 20 MB that it never releases.
  */
-function kindOfProcess() {
+function flagsHash() {
   const kind = JSON.stringify([process.execArgv, process.env.NODE_OPTIONS ?? '']);
   return createHash('sha256').update(kind).digest('hex').slice(0, 12);
 }
 
-function keepCode(script, file) {
+function saveCodeCache(script, file) {
   const keep = () => {
     clearTimeout(timer);
     process.off('exit', keep);
-    const aside = `${file}.${process.pid}`;
+    const temporary = `${file}.${process.pid}`;
     try {
-      writeFileSync(aside, script.createCachedData());
-      renameSync(aside, file);
+      writeFileSync(temporary, script.createCachedData());
+      renameSync(temporary, file);
     } catch {
       // No space or not writable. The next process compiles for itself.
-      rmSync(aside, { force: true });
+      rmSync(temporary, { force: true });
     }
   };
-  const timer = setTimeout(keep, KEEP_AFTER_MS).unref();
+  const timer = setTimeout(keep, SAVE_AFTER_MS).unref();
   process.once('exit', keep);
 }
 
-function readIfThere(file) {
+function readIfExists(file) {
   try {
     return readFileSync(file);
   } catch {
@@ -61,7 +61,7 @@ function readIfThere(file) {
 }
 
 /** Maps stack traces to source files and lines. The line table is read on first use (see `writeLineTable` in compile.mjs). */
-function nameSources(filename) {
+function mapStackTraces(filename) {
   let table;
   const sourceOf = (line) => {
     table ??= {
@@ -71,14 +71,14 @@ function nameSources(filename) {
     const source = table.sources[table.lines[2 * (line - 1)]];
     return source && `${source}:${table.lines[2 * line - 1]}`;
   };
-  const placeOf = (site) => {
+  const formatCallSite = (site) => {
     const [file, line, column] = [site.getFileName(), site.getLineNumber(), site.getColumnNumber()];
-    if (file === filename) return `${site}`.replace(`${file}:${line}:${column}`, (place) => sourceOf(line) ?? place);
+    if (file === filename) return `${site}`.replace(`${file}:${line}:${column}`, (location) => sourceOf(line) ?? location);
     // A program that a container loads has a normal source map.
     const { originalSource, originalLine } = (file && findSourceMap(file)?.findEntry(line - 1, column - 1)) || {};
     return originalSource ? `${site}`.replace(`${file}:${line}:${column}`, () => `${originalSource}:${originalLine + 1}`) : `${site}`;
   };
-  Error.prepareStackTrace = (error, sites) => [textOf(error), ...sites.map((site) => `    at ${placeOf(site)}`)].join('\n');
+  Error.prepareStackTrace = (error, sites) => [textOf(error), ...sites.map((site) => `    at ${formatCallSite(site)}`)].join('\n');
 }
 
 function textOf(error) {
