@@ -4,7 +4,7 @@ interface Readable {
   read(position: number, length: number): Promise<Buffer>;
 }
 
-/** The same storage. `told` gets the bytes of each read of a file. */
+/** Wraps the storage so that `onRead` gets the byte count of each file read. */
 export function countReads({ pangu, objects }: Storage, told: (bytes: number) => void): Storage {
   const counted = <File extends Readable>(file: File): File =>
     withOwn(file, {
@@ -23,7 +23,7 @@ export function countReads({ pangu, objects }: Storage, told: (bytes: number) =>
   };
 }
 
-/** An object with private fields can't be copied. */
+/** Overrides methods with a proxy, because an object with private fields can't be copied. */
 const withOwn = <T extends object>(target: T, own: object): T =>
   new Proxy(target, {
     get(from, name) {

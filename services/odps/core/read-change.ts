@@ -1,4 +1,7 @@
-/** Reads statements that change tables. DuckDB's parser only describes queries, so it checks the queries and expressions in them, and what is around those is read here. */
+/**
+ * Parses DDL and DML statements. DuckDB can serialise only queries, so it checks the embedded queries and expressions, and the surrounding syntax is
+ * parsed here.
+ */
 import type { Change } from './change.ts';
 import { readCopy } from './read-copy.ts';
 import { readAlter, readComment, readCreate, readDrop } from './read-definition.ts';
@@ -6,7 +9,7 @@ import { readDelete, readInsert, readTruncate, readUpdate } from './read-row-cha
 import { sqlTokens } from './sql-tokens.ts';
 import { is, refuseIn, TokenReader } from './token-reader.ts';
 
-/** By the first word, with which no query begins. */
+/** Parsers by first keyword. No query starts with one of these. */
 const STATEMENTS: Readonly<Record<string, (reader: TokenReader) => Change>> = {
   create: readCreate,
   drop: readDrop,
@@ -19,7 +22,7 @@ const STATEMENTS: Readonly<Record<string, (reader: TokenReader) => Change>> = {
   truncate: readTruncate,
 };
 
-/** @returns undefined if the statement is another one. Errors: InvalidSql, with the place. */
+/** @returns undefined if the statement is not DDL or DML. Errors: InvalidSql, with the position. */
 export function readChange(sql: string): Change | undefined {
   const tokens = sqlTokens(sql);
   while (is(tokens.at(-1), ';')) tokens.pop();

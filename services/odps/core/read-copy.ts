@@ -6,7 +6,7 @@ import type { Token } from './sql-tokens.ts';
 import { partsOf, tableName } from './table-name.ts';
 import type { TokenReader } from './token-reader.ts';
 
-/** By the names that people use: DuckDB's own name, what the value is, and which formats have it. */
+/** COPY options by the name that users write: DuckDB's name, the value's kind, and the formats that accept it. */
 const OPTIONS: Readonly<Record<string, { as: string; kind: 'text' | 'flag'; formats: readonly FileFormat[] }>> = {
   header: { as: 'header', kind: 'flag', formats: ['csv'] },
   delimiter: { as: 'delimiter', kind: 'text', formats: ['csv'] },
@@ -40,7 +40,7 @@ export function readCopy(reader: TokenReader): Change {
   return { kind: 'copy from', ...named, files: readCopySource(reader) };
 }
 
-/** Tables of OTS can differ only in these. @param last token of the name */
+/** Restores the original case of an OTS table's name, which is case-sensitive. @param last the name's last token */
 function withCapitals(table: string, last: Token): string {
   if (!isOtsName(table)) return table;
   return `${OTS_SCHEMA}.${(last.kind === 'word' ? last.text : last.value).slice(-partsOf(table).table.length)}`;
@@ -48,7 +48,7 @@ function withCapitals(table: string, last: Token): string {
 
 function readTarget(reader: TokenReader): CopyTarget {
   const path = readPath(reader);
-  if (/\.bz2$/i.test(path)) reader.refuse('a result can be packed as .gz or .zst, but not as .bz2');
+  if (/\.bz2$/i.test(path)) reader.refuse('a result can be compressed as .gz or .zst, but not as .bz2');
   const given = { format: formatOfName(path), overwrites: false, options: [] as [string, string][] };
   reader.accept('with');
   const checks: (() => unknown)[] = [];
@@ -64,7 +64,7 @@ function readTarget(reader: TokenReader): CopyTarget {
         checks.push(() => formats.includes(given.format) || reader.refuse(`${given.format} has no option ${name}`));
       }
     });
-  // The format can come last.
+  // Checked at the end, because the `format` option may come last.
   for (const check of checks) check();
   return { path, ...given };
 }

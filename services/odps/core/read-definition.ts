@@ -5,7 +5,7 @@ import { is, type TokenReader } from './token-reader.ts';
 
 export const NO_INDEXES = 'there are no indexes: queries leave out files by the values that these have';
 
-/** What other databases have beside tables and views. */
+/** Refusal messages for kinds of objects that other databases support. */
 const UNKNOWN_THINGS: Readonly<Record<string, string>> = {
   index: NO_INDEXES,
   unique: 'tables have no keys: rows are not compared with each other',
@@ -13,7 +13,7 @@ const UNKNOWN_THINGS: Readonly<Record<string, string>> = {
   temporary: 'there are no temporary tables: use with, or drop the table afterwards',
 };
 
-/** What can follow the type of a column. */
+/** Refusal messages for the constraints that can follow a column's type. */
 const CONSTRAINTS: Readonly<Record<string, string>> = {
   default: 'columns have no defaults: name the value in each insert',
   primary: 'tables have no keys: rows are not compared with each other',
@@ -49,7 +49,7 @@ export function readCreate(reader: TokenReader): Change {
   return { kind: 'create table as', table, isLenient, partitionedBy, query: reader.part('a query') };
 }
 
-/** pandas makes one for each table that it writes. */
+/** Accepts `create index`, because pandas runs it for each table that it writes. */
 function readIndex(reader: TokenReader): Change {
   while (!reader.accept('on')) reader.take();
   const table = tableName(reader);
@@ -67,7 +67,7 @@ function readColumn(reader: TokenReader): ColumnDefinition {
   return { name, type, isRequired };
 }
 
-/** As in Hive, a column can also be defined here. Then it is the last one. */
+/** As in Hive, a partition column can also be defined here, with a type. It is then appended to the columns. */
 function readPartitionColumn(reader: TokenReader, columns: ColumnDefinition[] | undefined): string {
   const name = reader.columnName();
   if (reader.sees('(')) reader.refuse('tables are partitioned by columns, and not by expressions');
@@ -110,7 +110,7 @@ export function readAlter(reader: TokenReader): Change {
   return { kind: 'drop column', table, isLenient, column: reader.columnName() };
 }
 
-/** Without a schema, the table stays in its own. */
+/** A new name without a schema keeps the table in its current schema. */
 function newName(reader: TokenReader, table: string): string {
   const schema = is(reader.rest[1], '.') ? '' : table.slice(0, table.indexOf('.') + 1);
   return schema + tableName(reader);

@@ -3,15 +3,15 @@ import { sqlTokens } from './sql-tokens.ts';
 import { is } from './token-reader.ts';
 
 export interface Explanation {
-  /** Blanks stand for what is before it, so that places in it are those in the whole statement. */
+  /** The query, with the `explain` prefix replaced by spaces so that error positions stay valid. */
   query: string;
-  /** It also runs, and what happened is shown. */
+  /** `explain analyze`: run the query and show measurements. */
   isAnalyzed: boolean;
 }
 
 /** Reads `explain select …`, `explain analyze select …` and Postgres' `explain (analyze, verbose) select …`. @returns undefined for other statements */
 export function readExplain(sql: string): Explanation | undefined {
-  // A long statement is only taken apart if it could be one of these.
+  // Avoids tokenising long statements that can't match.
   if (!/explain/i.test(sql)) return undefined;
   const [first, ...rest] = sqlTokens(sql);
   if (!is(first, 'explain')) return undefined;

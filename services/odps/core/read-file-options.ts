@@ -1,8 +1,8 @@
-/** Reads what a statement says about how files are read: the arguments of `read_csv('path', header = false)`, and the options of `copy t from 'path' (header false)`. */
+/** Parses the options for reading files: the arguments of `read_csv('path', header = false)`, and those of `copy t from 'path' (header false)`. */
 import type { FileFormat } from './format-of-name.ts';
 import type { TokenReader } from './token-reader.ts';
 
-/** As `table` in a job document has them. They are checked when the files are looked at. */
+/** The same options as `table` in a job document. They are validated during schema inference. */
 export interface FileOptions {
   header?: boolean;
   delimiter?: string;
@@ -14,14 +14,14 @@ export interface FileOptions {
 }
 
 export interface FileReading {
-  /** As it is written, such as `pangu://local/logs/*.json`. */
+  /** As written, such as `pangu://local/logs/*.json`. */
   path: string;
-  /** @default by the names of the files */
+  /** @default guessed from the file names */
   format?: FileFormat;
   options?: FileOptions;
 }
 
-/** DuckDB's functions that read files. They never run: the files are read as those of any other path. */
+/** DuckDB's file-reading functions. They are never executed: the call is replaced, and the files are read like any other path. */
 export const READERS: Readonly<Record<string, FileFormat>> = {
   read_csv: 'csv',
   read_csv_auto: 'csv',
@@ -31,7 +31,7 @@ export const READERS: Readonly<Record<string, FileFormat>> = {
   read_parquet: 'parquet',
 };
 
-/** By the names that DuckDB has for them. */
+/** Option parsers, by DuckDB's option name. */
 const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = {
   header: (reader) => ({ header: readFlag(reader) }),
   delim: readDelimiter,
@@ -47,7 +47,7 @@ const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = 
 };
 const KNOWN = 'header, delim, encoding, types, dateformat, decimal_separator and thousands';
 
-/** Reads a call of one of READERS, from its name to its closing bracket. */
+/** Parses a call of one of READERS, from its name to its closing parenthesis. */
 export function readFileCall(reader: TokenReader): FileReading {
   const format = READERS[reader.name().toLowerCase()]!;
   reader.expect('(');
@@ -81,7 +81,7 @@ function readDelimiter(reader: TokenReader): FileOptions {
   return { delimiter: readText(reader).replace('\\t', '\t') };
 }
 
-/** UTF-16 is recognised in each file. */
+/** UTF-16 is detected per file, so that option is dropped. */
 function readEncoding(reader: TokenReader): FileOptions {
   const encoding = readText(reader).toLowerCase().replace('latin-1', 'latin1');
   return encoding.startsWith('utf-16') ? {} : { encoding };
@@ -91,7 +91,7 @@ function alwaysOn(reader: TokenReader): FileOptions {
   return readFlag(reader) ? {} : reader.refuse('the option before this is always true here');
 }
 
-/** `{'zip': 'text'}`. In lower case, a type is left to DuckDB, and is not compared with the samples. */
+/** Parses `{'zip': 'text'}`. A lowercase type is passed to DuckDB without being checked against the samples. */
 function readTypes(reader: TokenReader): Record<string, string> {
   const types: [string, string][] = [];
   reader.expect('{');

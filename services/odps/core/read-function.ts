@@ -3,7 +3,7 @@ import type { TokenReader } from './token-reader.ts';
 
 const LANGUAGES = ['python', 'typescript'] as const;
 const NAME = /^[\p{L}_][\p{L}\p{N}_]*$/u;
-/** What follows the type of the result, in any order. */
+/** Clauses that can follow the return type, in any order. */
 const CLAUSES = ['language', 'as', 'immutable', 'strict', 'stable', 'volatile'];
 
 /** `f(a bigint, b text) returns text language python as $$…$$`, as in Postgres. */
@@ -36,12 +36,12 @@ export function readFunction(reader: TokenReader): FunctionDefinition {
 export function readDropFunction(reader: TokenReader): Change {
   const isLenient = reader.accept('if', 'exists');
   const name = functionName(reader);
-  // There is one function of each name, so Postgres' list of types says nothing new.
+  // Functions can't be overloaded, so Postgres' list of parameter types is not needed.
   if (reader.sees('(')) reader.refuse('name the function without its parameters');
   return { kind: 'drop function', name, isLenient };
 }
 
-/** The program defines a function with the same name. */
+/** The name must be an identifier, because the source defines a function of the same name. */
 function functionName(reader: TokenReader): string {
   const { kind, value = '' } = reader.next ?? {};
   if ((kind === 'word' || kind === 'quoted') && !NAME.test(value))

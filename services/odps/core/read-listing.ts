@@ -4,7 +4,7 @@ import { is, refuseIn, TokenReader } from './token-reader.ts';
 
 export interface Listing {
   kind: 'tables' | 'all tables' | 'schemas' | 'columns' | 'partitions' | 'versions' | 'definition' | 'functions' | 'function definition';
-  /** Of the table or function in the catalogue. Empty for lists of all. */
+  /** Catalogue name of the table or function. Empty for statements that list all of them. */
   name: string;
 }
 
@@ -14,7 +14,7 @@ const LISTS: Readonly<Record<string, Listing['kind']>> = {
   'show schemas': 'schemas',
   'show functions': 'functions',
 };
-/** A name follows these words. */
+/** Statements that are followed by a name. */
 const BEFORE_NAMES: Readonly<Record<string, Listing['kind']>> = {
   'show create function': 'function definition',
   'show partitions': 'partitions',
@@ -25,12 +25,12 @@ const BEFORE_NAMES: Readonly<Record<string, Listing['kind']>> = {
   desc: 'columns',
   show: 'columns',
 };
-/** The kinds of its tokens. */
+/** Matches the token kinds of a qualified name. */
 const NAME = /^(word|quoted)( \. (word|quoted)){0,2}$/;
 
-/** Reads statements that ask about tables and functions. @returns undefined for all others */
+/** Parses `show` and `describe` statements about tables and functions. @returns undefined for all others */
 export function readListing(sql: string): Listing | undefined {
-  // A long statement is only taken apart if it could be one of these.
+  // Avoids tokenising long statements that can't match.
   if (!/show|desc/i.test(sql)) return undefined;
   const tokens = sqlTokens(sql);
   while (is(tokens.at(-1), ';')) tokens.pop();

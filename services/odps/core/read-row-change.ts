@@ -4,7 +4,7 @@ import type { Token } from './sql-tokens.ts';
 import { tableName } from './table-name.ts';
 import { is, TokenReader } from './token-reader.ts';
 
-/** With these words a query in brackets begins, and not a list of columns. */
+/** After `(`, these tokens start a query rather than a column list. */
 const QUERIES = ['select', 'from', 'with', 'values', '('];
 
 /** `insert into t [partition (…)] [(columns)] query`, and the same with `overwrite`. */
@@ -42,7 +42,7 @@ function rowsIn(tokens: readonly Token[]): Part[][] | undefined {
   if (!reader.accept('values')) return undefined;
   try {
     const rows: Part[][] = [];
-    // DuckDB allows a comma at the end of each list.
+    // DuckDB allows a trailing comma in each list.
     do {
       const row: Part[] = [];
       reader.expect('(');
@@ -53,7 +53,7 @@ function rowsIn(tokens: readonly Token[]): Part[][] | undefined {
     } while (reader.accept(',') && reader.next);
     return reader.next ? undefined : rows;
   } catch {
-    return undefined; // DuckDB tells what is wrong
+    return undefined; // DuckDB will report the syntax error
   }
 }
 
@@ -87,7 +87,7 @@ export function readTruncate(reader: TokenReader): Change {
   return { kind: 'truncate', table: tableName(reader) };
 }
 
-/** @param ends words that can follow, and are no name for the table */
+/** @param ends keywords that may follow the table and are not an alias */
 function readTarget(reader: TokenReader, ...ends: string[]): { table: string; alias?: string } {
   const table = tableName(reader);
   const hasAlias = reader.accept('as') || (reader.next && !reader.sees(...ends));

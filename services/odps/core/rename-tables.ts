@@ -1,32 +1,31 @@
 /**
- * DuckDB gets each table of a query as a temporary view with one name, and knows no schemas. So a query is edited where it names a table with a schema or a past
- * state, and where it names a column with a schema, as in `sales.orders.id`.
+ * DuckDB sees each table of a query as a temporary view with an unqualified name. So the query is rewritten wherever it references a table with a
+ * schema or a past version, or a column with a schema, as in `sales.orders.id`.
  */
 import type { Edit } from './edited-sql.ts';
 import type { Token } from './sql-tokens.ts';
 import { catalogueName, partsOf } from './table-name.ts';
 import { is, type Refuse } from './token-reader.ts';
 
-/** Where a query names a table. */
 export interface TableReference {
-  /** The places of its first and last token. */
+  /** Indexes of the reference's first and last token. */
   first: number;
   last: number;
-  /** Its name in the catalogue. */
+  /** The table's catalogue name. */
   table: string;
-  /** The name of its view. */
+  /** The name of the temporary view. */
   view: string;
   hasAlias: boolean;
 }
 
-/** No alias can follow a table behind these words. */
+/** After these keywords, a table can't take an alias. */
 const WITHOUT_ALIAS = ['table', 'describe', 'desc', 'show', 'summarize'];
 
 const quotedName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
 export const replace = (first: Token, last: Token, name: string): Edit => ({ start: first.start, end: last.end, text: quotedName(name) });
 
-/** The place of the bracket that closes the one at `open`. */
+/** Index of the parenthesis that closes the one at `open`, or -1. */
 export function closing(tokens: readonly Token[], open: number): number {
   for (let at = open, depth = 0; at < tokens.length; at++) {
     depth += Number(is(tokens[at], '(')) - Number(is(tokens[at], ')'));
@@ -36,9 +35,9 @@ export function closing(tokens: readonly Token[], open: number): number {
 }
 
 /**
- * A table without an alias gets its name without the schema as one. Where something else has that name too, `sales.orders.id` must not find the other. Then the alias
- * has the schema in it.
- * @param aliases those that the query gives, in lower case
+ * A table without an alias gets its unqualified name as one. If that name is taken, the alias includes the schema, so that `sales.orders.id` finds
+ * the right table.
+ * @param aliases the query's own aliases, in lowercase
  */
 export function renameTables(
   tokens: readonly Token[],
@@ -71,12 +70,12 @@ export function renameTables(
 
 const shortName = (table: string): string => partsOf(table).table;
 
-/** What can name a table in front of a column. */
+/** A possible table qualifier in front of a column. */
 interface Prefix {
   first: number;
   last: number;
   name: string;
-  /** In the catalogue, if it has a schema. */
+  /** The catalogue name, if the qualifier includes a schema. */
   table?: string;
 }
 
@@ -90,7 +89,7 @@ function columnsIn(tokens: readonly Token[], tables: readonly TableReference[]):
   });
 }
 
-/** DuckDB's parser refuses `sales.orders.*`. @returns a text of the same length that it takes, with a column in the place of each such star */
+/** DuckDB's parser rejects `sales.orders.*`. @returns parsable SQL of the same length, with each such star replaced by a column */
 export function withoutStars(sql: string, tokens: readonly Token[]): string {
   const stars = tokens.filter((token, i) => is(token, '*') && is(tokens[i - 1], '.') && is(tokens[i - 3], '.'));
   return stars.reduce((text, { start, end }) => `${text.slice(0, start)}_${text.slice(end)}`, sql);

@@ -1,20 +1,20 @@
-/** A piece of SQL between spaces and comments. */
+/** A lexical token of SQL. Whitespace and comments produce none. */
 export interface Token {
-  /** `open`: a text, name or comment without its end. It goes on to the end of the SQL. */
+  /** `open` is an unterminated string, identifier or comment. It extends to the end of the SQL. */
   readonly kind: 'word' | 'quoted' | 'string' | 'number' | 'parameter' | 'symbol' | 'open';
-  /** Words in lower case, names and texts without their quotes. */
+  /** Words are lowercased; identifiers and strings are unquoted. */
   readonly value: string;
-  /** As it is written. */
+  /** The source text. */
   readonly text: string;
   readonly start: number;
   readonly end: number;
 }
 
-/** With those that come with text from web pages. */
+/** Whitespace, including the zero-width characters that text pasted from web pages can contain. */
 const SPACE = String.raw`[\s\u200b\u2060]`;
 const LETTER = String.raw`(?:[A-Za-z_]|(?!${SPACE})[\u0080-\uffff])`;
 
-/** Each alternative begins at the place where the one before ended. */
+/** Sticky, so each match starts where the previous token ended. */
 const PIECES = new RegExp(
   [
     String.raw`(?<space>${SPACE}+|--[^\n\r]*)`,
@@ -33,10 +33,10 @@ const PIECES = new RegExp(
 const PLAIN = /'([^']*(?:''[^']*)*)'/y;
 /** As in `e'it\'s'`. */
 const ESCAPED = /'([^'\\]*(?:(?:''|\\[\s\S])[^'\\]*)*)'/y;
-/** Behind a line break, a text goes on. */
+/** A string literal continues in the next one if a line break separates them. */
 const CONTINUED = /(?:[^\S\n\r]|--[^\n\r]*)*[\n\r](?:\s|--[^\n\r]*[\n\r])*(?=')/y;
 
-/** Finds the pieces of a text as DuckDB does, so that what is in texts and comments is never taken for SQL. */
+/** Tokenises SQL exactly as DuckDB does, so that the content of strings and comments is never mistaken for SQL. */
 export function sqlTokens(sql: string): Token[] {
   const tokens: Token[] = [];
   for (let start = 0, end = 0; start < sql.length; start = end) {
@@ -64,7 +64,7 @@ interface Found {
   value?: string;
 }
 
-/** @returns undefined if it has no end */
+/** @returns undefined if the string is unterminated */
 function readText(sql: string, start: number, behindQuote: number): Found | undefined {
   const isEscaped = behindQuote - start > 1;
   let [value, end] = ['', behindQuote - 1];
@@ -84,7 +84,7 @@ function readDollarText(sql: string, start: number, from: number): Found | undef
   return close < 0 ? undefined : { value: sql.slice(from, close), end: close + from - start };
 }
 
-/** Comments can be in comments. */
+/** Block comments nest. */
 function readComment(sql: string, _: number, from: number): Found | undefined {
   const marks = /\/\*|\*\//g;
   marks.lastIndex = from;

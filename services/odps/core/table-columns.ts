@@ -1,11 +1,11 @@
 /** A column of a table in the catalogue. */
 export interface TableColumn {
-  /** Stays the same when the column gets another name, and is never given again. Files have it too, for other engines. */
+  /** Stable across renames, and never reused. Also written to the files as the field id, for other engines. */
   id: number;
   name: string;
-  /** Of DuckDB. */
+  /** DuckDB type. */
   type: string;
-  /** Its name in the files, if that is another one: the column was renamed, or an earlier one had the name. */
+  /** The column's name in the files, if it differs: the column was renamed, or an earlier column had the same name. */
   key?: string;
   /** `not null`. */
   isRequired?: true;
@@ -14,23 +14,23 @@ export interface TableColumn {
 
 export const keyOf = ({ key, name }: Pick<TableColumn, 'key' | 'name'>): string => key ?? name;
 
-/** DuckDB takes names for the same in capitals and small letters. */
+/** Column names are case-insensitive, as in DuckDB. */
 export const findColumn = <Column extends { name: string }>(columns: readonly Column[], name: string): Column | undefined =>
   columns.find((column) => column.name.toLowerCase() === name.toLowerCase());
 
-/** Types whose values have an order, and come back from DuckDB's text for them. */
+/** Whether a type is ordered and its values round-trip through DuckDB's text format. */
 export const isOrdered = (type: string): boolean =>
   /^(U?(TINYINT|SMALLINT|INTEGER|BIGINT)|FLOAT|DOUBLE|DECIMAL\(.*|VARCHAR|BOOLEAN|DATE|TIME|TIMESTAMP( WITH TIME ZONE|_NS)?|UUID)$/.test(
     type,
   );
 
-/** What a file has of a column. Values are texts, as DuckDB writes them. */
+/** Statistics of one column in one file. Values are in DuckDB's text format. */
 export interface ColumnRange {
-  /** Absent if it is not known, as for nested values and long texts, or if there is no value. */
+  /** Absent if all values are null, or if unknown, as for nested values and long strings. */
   min?: string;
   max?: string;
   nulls: number;
 }
 
-/** By the ids of the columns. */
+/** Column statistics by column id. */
 export type FileRanges = Readonly<Record<string, ColumnRange>>;

@@ -1,13 +1,13 @@
 /**
- * Names of tables. In the catalogue, a table has one name in lower case: `sales.orders`, or only `orders` in the default schema. So the schema is what stands
- * before the first point.
+ * In the catalogue, a table has a single lowercase name: `sales.orders`, or just `orders` in the default schema. The schema is the part before the
+ * first dot.
  */
 import type { TokenReader } from './token-reader.ts';
 
 export const DEFAULT_SCHEMA = 'public';
-/** Other engines call the default schema so. */
+/** The name that other engines use for the default schema. */
 export const DEFAULT_NAMESPACE = 'default';
-/** DuckDB and the catalogue for Postgres clients have these. */
+/** Schemas reserved by DuckDB and by the emulated Postgres catalogue. */
 const SYSTEM_SCHEMAS: readonly string[] = ['information_schema', 'main', 'memory', 'pg_catalog', 'system', 'temp'];
 
 export const isDefaultSchema = (schema: string): boolean => schema === DEFAULT_SCHEMA || schema === DEFAULT_NAMESPACE;
@@ -18,16 +18,16 @@ export function partsOf(name: string): { schema: string; table: string } {
   return point < 0 ? { schema: DEFAULT_SCHEMA, table: name } : { schema: name.slice(0, point), table: name.slice(point + 1) };
 }
 
-/** @param written in lower case, with or without a schema */
+/** @param written a lowercase name, with or without a schema */
 export function catalogueName(written: string): string {
   const { schema, table } = partsOf(written);
   return isDefaultSchema(schema) ? table : written;
 }
 
-/** Reads `t`, `schema.t` or `database.schema.t`. There is one database, whatever a client calls it. @returns the name in the catalogue */
+/** Parses `t`, `schema.t` or `database.schema.t`. There is only one database, so its name is ignored. @returns the catalogue name */
 export const tableName = (reader: TokenReader): string => nameOfParts(readParts(reader, 3));
 
-/** Reads the name of a table, a point and the name of a column. */
+/** Parses `table.column`, where the table may be qualified. */
 export function columnOfTable(reader: TokenReader): { table: string; column: string } {
   const parts = readParts(reader, 4);
   if (parts.length === 1) reader.expect('.');
@@ -42,9 +42,9 @@ function readParts(reader: TokenReader, max: number): string[] {
 
 const nameOfParts = (parts: readonly string[]): string => catalogueName(parts.slice(-2).join('.').toLowerCase());
 
-/** The name of a schema that people can make. */
+/** Parses and validates the name of a user's schema. */
 export function schemaName(reader: TokenReader): string {
-  if (/[./\\]/.test(reader.next?.value ?? '')) reader.refuse("the name of a schema can't have a point or a slash");
+  if (/[./\\]/.test(reader.next?.value ?? '')) reader.refuse("the name of a schema can't have a dot or a slash");
   if (isSystemSchema(reader.next?.value.toLowerCase() ?? '')) reader.refuse('the system has a schema of this name');
   const name = reader.name().toLowerCase();
   return isDefaultSchema(name) ? DEFAULT_SCHEMA : name;

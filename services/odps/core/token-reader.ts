@@ -2,20 +2,20 @@ import { SqlError } from '../contract.ts';
 import type { Part } from './change.ts';
 import type { Token } from './sql-tokens.ts';
 
-/** Ends the reading with an error. @param at what it is about; undefined: the end of the statement */
+/** Aborts parsing with an error. @param at the offending token; undefined for the end of the statement */
 export type Refuse = (message: string, at: Token | undefined) => never;
 
-/** Refuses with InvalidSql, and the place in this text. */
+/** Throws InvalidSql with the token's position in `sql`. */
 export const refuseIn =
   (sql: string): Refuse =>
   (message, at) => {
     throw new SqlError('InvalidSql', message, { details: { position: [...sql.slice(0, at?.start ?? sql.length)].length + 1 } });
   };
 
-/** Words that show best that a name is missing. */
+/** Keywords that are rejected as names, because they most likely mean that a name is missing. */
 const RESERVED = ['as', 'from', 'on', 'select', 'table', 'where'];
 
-/** Goes through the tokens of a statement. */
+/** A cursor over the tokens of a statement, for recursive-descent parsers. */
 export class TokenReader {
   readonly #tokens: readonly Token[];
   readonly #refuse: Refuse;
@@ -41,7 +41,7 @@ export class TokenReader {
     return token;
   }
 
-  /** Steps over these words or symbols if all of them come next. */
+  /** Consumes this sequence of words or symbols if all of it comes next. */
   accept(...values: string[]): boolean {
     const found = values.every((value, i) => is(this.#tokens[this.#at + i], value));
     if (found) this.#at += values.length;
@@ -63,11 +63,11 @@ export class TokenReader {
     return values.some((value) => is(this.next, value));
   }
 
-  /** Steps over all up to one of these words or symbols outside of brackets, or to the end. @param what it is */
+  /** Consumes tokens up to one of `ends` outside brackets, or to the end. @param what describes the part in error messages */
   part(what: string, ...ends: string[]): Part {
     const first = this.next;
     let last: Token | undefined;
-    // `from` also belongs to `is distinct from`.
+    // The `from` of `is distinct from` does not end a part.
     let depth = 0;
     while (this.next && !(depth === 0 && this.sees(...ends) && !is(last, 'distinct'))) {
       if (this.sees('(', '[', '{')) depth++;
@@ -79,7 +79,7 @@ export class TokenReader {
     return first && last ? { start: first.start, end: last.end } : this.fail(what);
   }
 
-  /** Reads a list in brackets. */
+  /** Parses a comma-separated list in parentheses. */
   list<Item>(read: () => Item): Item[] {
     this.expect('(');
     const items = [read()];
@@ -88,7 +88,7 @@ export class TokenReader {
     return items;
   }
 
-  /** Columns keep their capital letters, as in DuckDB. */
+  /** Column names keep their case, as in DuckDB. */
   columnName(): string {
     const { kind, text } = this.next ?? {};
     const name = this.name();
@@ -99,7 +99,7 @@ export class TokenReader {
     if (this.next) this.fail('the end');
   }
 
-  /** Ends the reading because of what comes next. */
+  /** Aborts parsing with an error at the next token. */
   refuse(reason: string): never {
     return this.#refuse(reason, this.next);
   }
@@ -115,6 +115,6 @@ export class TokenReader {
 export const is = (token: Token | undefined, value: string): boolean =>
   token !== undefined && (token.kind === 'word' || token.kind === 'symbol') && token.value === value;
 
-/** Whether this token ends `is distinct from` or `is not distinct from`, where no table follows. */
+/** Whether this `from` belongs to `is [not] distinct from`, so that no table follows. */
 export const isDistinctFrom = (tokens: readonly Token[], at: number): boolean =>
   is(tokens[at - 1], 'distinct') && (is(tokens[at - 2], 'is') || is(tokens[at - 2], 'not'));

@@ -1,6 +1,6 @@
 /**
- * The values of `insert … values` and `update … set`. DuckDB would give all values of a column one type first, so 9007199254740993 would change beside 1.5, and a time
- * beside a date. Here each value is converted by itself: a scalar becomes text, which is then checked and cast to its column.
+ * Converts the values of `insert … values` and `update … set`. DuckDB would first unify the types in each column, which corrupts 9007199254740993
+ * next to 1.5, or a time next to a date. Instead, each scalar is converted to text on its own, then checked and cast to its column.
  */
 import type { Part } from './change.ts';
 import { ComposedSql } from './composed-sql.ts';
@@ -9,7 +9,7 @@ import type { TableColumn } from './table-columns.ts';
 type Pieces = (string | Part)[];
 
 const NUMBER_TYPE = /^(U?(TINY|SMALL|BIG)INT|U?INTEGER|DECIMAL\([\d,]*\)|FLOAT|DOUBLE)$/;
-/** Other types whose values can be read from the text of any value that fits. */
+/** Non-numeric types that can be parsed from the text of any compatible value. */
 const TEXT_TYPE = /^(VARCHAR|BOOLEAN|UUID|INTERVAL|DATE|TIME(STAMP)?(_\w+| WITH TIME ZONE)?)$/;
 const TEXT_OR_NULL = /^('[^']*'|null)$/i;
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?$/i;
@@ -42,7 +42,7 @@ function asText(value: Part, written: string, column: TableColumn): Pieces {
   return isNumberFor(column, written) ? [`'${written}'`] : ['(', value, ')::varchar'];
 }
 
-/** For bytes, JSON and nested values, whose text does not tell whether they fit. */
+/** Casts blobs, JSON and nested values directly, since their text does not show whether they fit. */
 function asOneType(value: Part, written: string, column: TableColumn): Pieces {
   const { type } = column;
   if (isScalarList(type)) return ['(', value, ')::varchar[]'];
@@ -50,7 +50,7 @@ function asOneType(value: Part, written: string, column: TableColumn): Pieces {
   return hasOwnType && type !== 'BLOB' && type !== 'JSON' ? checkedCast(value, column) : ['cast(', value, ` as ${type})`];
 }
 
-/** The value of a column in `update … set`. */
+/** SQL for the value assigned to a column in `update … set`. */
 export function assignedValue(sql: string, value: Part, column: TableColumn): Pieces {
   const written = sql.slice(value.start, value.end);
   if (isNumberFor(column, written)) return [`'${written}'`];
@@ -58,17 +58,17 @@ export function assignedValue(sql: string, value: Part, column: TableColumn): Pi
   return /^(\$\w+|\?)$/.test(written) ? ['cast(', value, ` as ${column.type})`] : ['(', value, '\n)'];
 }
 
-/** Such a literal is passed on as text, because DuckDB reads one with an exponent or more than 38 digits as a double. */
+/** Numeric literals are passed as text, because DuckDB parses one with an exponent or more than 38 digits as a double. */
 const isNumberFor = ({ type }: TableColumn, written: string): boolean => NUMBER_TYPE.test(type) && NUMBER.test(written);
 
-/** Casts a nested value to its column, and fails if that changes it. The lambda makes sure that the value is computed once. */
+/** Casts a nested value to its column's type, and fails if the cast is lossy. The lambda evaluates the value only once. */
 function checkedCast(value: Part, { name, type }: TableColumn): Pieces {
   const changes = `typeof(v) <> 'VARCHAR' and cast_to_type(try_cast(v as ${type}), v) is distinct from v`;
   const reason = ` does not fit into the column ${name}, which is ${type}`.replaceAll("'", "''");
   return ['list_transform([', value, `], lambda v: if(${changes}, error(v::varchar || '${reason}'), cast(v as ${type})))[1]`];
 }
 
-/** The columns that get parameters which stand alone, by the indexes of these. */
+/** Maps each parameter that is a whole value to its target column, by parameter index. */
 export function columnsOfParameters(
   sql: string,
   rows: readonly (readonly Part[])[],

@@ -16,7 +16,7 @@ import type { NamedFiles } from './name-tables.ts';
 const WILD = /[*?[{\\]/;
 const OBJECTS = /^oss:\/\/([^/]*)\/?/;
 
-/** Throws PermissionDenied unless the user may read all that a path can match. */
+/** Throws PermissionDenied unless the user may read everything that the path pattern can match. */
 export function checkMayRead(user: SqlUser, { path, position }: Pick<NamedFiles, 'path' | 'position'>, cluster: string): void {
   if (isLent(cluster, path)) return;
   const resource = resourceAt(path, position, cluster);
@@ -36,7 +36,7 @@ const functionResource = (name: string, cluster: string): string => resourceOf(O
 
 const schemaResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'schemas', name);
 
-/** A right on a schema holds for all of its tables. */
+/** A right on a schema applies to all its tables. */
 export const mayUse = (user: SqlUser, operation: TableOperation, table: string, cluster: string): boolean =>
   may(user, operation, tableResource(table, cluster)) || may(user, operation, schemaResource(partsOf(table).schema, cluster));
 
@@ -77,7 +77,7 @@ export function checkGroup(user: SqlUser, cluster: string): string {
 
 export const mayCall = (user: SqlUser, name: string, cluster: string): boolean => may(user, 'read', functionResource(name, cluster));
 
-/** To call a function is to read it. Throws PermissionDenied. */
+/** Calling a function needs the `read` right. Throws PermissionDenied. */
 export function checkFunction(user: SqlUser, operation: TableOperation, name: string, cluster: string): void {
   const resource = functionResource(name, cluster);
   if (!may(user, operation, resource))
@@ -89,7 +89,7 @@ type TableOperation = 'read' | 'write';
 const may = (user: SqlUser, operation: TableOperation | 'run', resource: string): boolean =>
   user.may?.(operation, resource) ?? coveringCapability(user.capabilities, operation, resource) !== undefined;
 
-/** Of a pattern, the directory in which its wildcards begin. */
+/** The resource to check for a path. For a pattern, that is the directory before the first wildcard. */
 function resourceAt(path: string, position: number, cluster: string): string {
   const wild = path.search(WILD);
   return resourceOfPath(wild < 0 ? path : path.slice(0, path.lastIndexOf('/', wild) + 1), cluster, { position });

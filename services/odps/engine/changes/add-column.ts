@@ -7,7 +7,7 @@ import { storableColumns } from '../new-columns.ts';
 import { resultColumns } from '../save-result.ts';
 import { type ChangeContext, findTable, type PreparedChange } from './context.ts';
 
-/** Rows that are there already have null in it. */
+/** Existing rows get null in the new column. */
 export async function prepareAddColumn(context: ChangeContext, change: ChangeOf<'add column'>): Promise<PreparedChange> {
   const { name, type, isRequired } = change.column;
   if (isRequired) throw new SqlError('InvalidSql', `${name} can't be not null, because the rows of the table have no value for it`);

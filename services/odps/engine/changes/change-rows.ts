@@ -1,4 +1,4 @@
-/** `update` and `delete`. Files never change. So those that have such a row are written anew, without it or with other values, and all others stay. */
+/** `update` and `delete`, by copy-on-write: files are immutable, so those with matching rows are rewritten and the others stay. */
 import { hasCode } from '../../../base/errors.ts';
 import { quotedName } from '../../../fuxi/client.ts';
 import { SqlError } from '../../contract.ts';
@@ -20,7 +20,7 @@ import { rewriteFiles } from './rewrite-files.ts';
 
 type RowChange = ChangeOf<'update' | 'delete'>;
 
-/** If another statement has changed the same files meanwhile, this one begins again with what is there now. */
+/** How often the statement is tried if concurrent statements change the same files. */
 const TRIES_MAX = 5;
 
 export async function prepareRowChange(context: ChangeContext, change: RowChange): Promise<PreparedChange> {
@@ -58,7 +58,7 @@ function changedColumns(table: StoredTable, change: RowChange): TableColumn[] {
   return changed;
 }
 
-/** A query for the places of the rows, and their new values. */
+/** Builds a query for the file index, row number and new values of each matching row. */
 function chosenRows(sql: string, change: RowChange, table: StoredTable): ComposedSql {
   const query = new ComposedSql(sql).add(`select ${quotedName(FILE)}, ${quotedName(ROW)}`);
   const columns = changedColumns(table, change);

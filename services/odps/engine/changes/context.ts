@@ -7,11 +7,10 @@ import { checkTable } from '../check-rights.ts';
 import type { OpenQuery, QueryOptions, QueryServices } from '../open-query.ts';
 import type { Runs } from '../session.ts';
 
-/** What a statement that changes tables works with. */
+/** Dependencies of a statement that changes tables. */
 export interface ChangeContext {
   services: QueryServices;
   user: SqlUser;
-  /** The text of the statement. */
   sql: string;
   prepareQuery(query: ComposedSql, options?: QueryOptions): Promise<Runs>;
   close(query: OpenQuery): Promise<void>;
@@ -24,9 +23,9 @@ export interface PreparedChange {
 }
 
 export interface ChangeAnswer {
-  /** In the words of Postgres. */
+  /** The Postgres command tag. */
   command: string;
-  /** The number of rows. */
+  /** Number of affected rows. */
   changed?: number;
   notes?: readonly string[];
 }

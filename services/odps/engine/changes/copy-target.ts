@@ -1,4 +1,4 @@
-/** Where `copy … to` writes: a file in Pangu, or an object. Each appears when it is complete. */
+/** The destination of `copy … to`: a Pangu file or an OSS object. It becomes visible only when complete. */
 import { createReadStream } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { hasCode } from '../../../base/errors.ts';
@@ -14,14 +14,14 @@ type Services = Pick<QueryServices, 'cluster' | 'storage' | 'files' | 'store'>;
 
 interface Place {
   isFree(): Promise<boolean>;
-  /** @param local a file on the local disk. Errors: InvalidSql, if something has come there meanwhile. */
+  /** @param local the local file to upload. Errors: InvalidSql if the destination was created meanwhile. */
   write(local: string, signal: AbortSignal): Promise<void>;
 }
 
-/** Errors: InvalidSql, if the path can't be written, or something is there. PermissionDenied. */
+/** Errors: InvalidSql if the path can't be written or already exists. PermissionDenied. */
 export async function openTarget(services: Services, user: SqlUser, { path, overwrites }: CopyTarget): Promise<Place> {
   const [, bucket, key] = /^oss:\/\/([^/]+)\/(.*[^/])$/s.exec(path) ?? [];
-  const hint = `Name a file such as 'pangu://local/out/x.csv', or an object such as 'oss://photos/x.csv'. For a file on your machine: feitian sql --csv -e "…" > x.csv`;
+  const hint = `Name a file such as 'pangu://local/out/x.csv', or an object such as 'oss://photos/x.csv'. For a file on your computer: feitian sql --csv -e "…" > x.csv`;
   if (bucket === undefined && !/^pangu:\/\/.*[^/]$/s.test(path))
     throw new SqlError('InvalidSql', `${path} can't be written`, { details: { hint } });
   checkMayWrite(user, path, services.cluster);
@@ -42,7 +42,7 @@ function fileAt({ storage: { pangu }, store }: Services, path: string, overwrite
   return {
     isFree,
     async write(local, signal) {
-      // It is hidden until it is closed.
+      // The file is invisible until it is closed.
       const file = await pangu.open(path, 'w', { parents: true });
       try {
         for await (const bytes of createReadStream(local, { signal })) await file.write(bytes);
@@ -51,7 +51,7 @@ function fileAt({ storage: { pangu }, store }: Services, path: string, overwrite
           await file.close();
         });
       } catch (error) {
-        await file.abort().catch(() => {}); // the first error says more
+        await file.abort().catch(() => {}); // report the first error
         throw error;
       }
     },
@@ -76,7 +76,7 @@ function objectAt(
     },
     async write(local, signal) {
       const id = newId('copy');
-      // If nobody takes it from there, it is deleted after a day.
+      // A staging file. If OSS never takes it over, it is deleted after a day.
       const from = `${TABLES_DIRECTORY}/copies/${id}`;
       await pipeline(createReadStream(local), pangu.createWriteStream(from, { parents: true }), { signal });
       await objects.put({ id, bucket, key, overwrite, from }).catch(refuse);

@@ -58,7 +58,7 @@ async function writeLocal(
   return { local, rows: Number(copied.getRows()[0]![0]) };
 }
 
-/** Columns are found by their names. In a file without names, their order counts. */
+/** Columns are matched by name, or by position if the file has no header. */
 export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'copy from'>): Promise<PreparedChange> {
   const { table, columns } = change;
   const { path, ...reading } = change.files;
@@ -80,7 +80,7 @@ export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'
     });
   const insert = { table, overwrites: false, isByName: !columns && isNamed, ...(columns && { columns }) };
   const exact = givenColumns(stored, insert, names).flatMap(({ type }, i) => {
-    // Text goes into columns of text as it is written, even if it looks like numbers.
+    // Text columns get the raw text, even if it looks numeric.
     if (type === 'VARCHAR') return [[names[i]!, 'text']];
     const { written, alsoWritten, also, type: found } = file!.columns[i]!;
     if (alsoWritten && type === 'DOUBLE') return [[names[i]!, 'double']];

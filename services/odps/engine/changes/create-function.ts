@@ -10,14 +10,14 @@ import type { ChangeAnswer, ChangeContext, PreparedChange } from './context.ts';
 
 const TYPES = 'text, boolean, smallint, integer, bigint, double, decimal, date and timestamp';
 
-/** Stores a function. Its program does not run before a query calls it. */
+/** Stores a function. Its code does not run until a query calls it. */
 export async function prepareFunction(context: ChangeContext, change: ChangeOf<'create function'>): Promise<PreparedChange> {
   const { services, user, sql } = context;
   const { name, parameters, returns, language, code, isStrict, replaces } = change;
   checkFunction(user, 'write', name, services.cluster);
   if (await isTaken(services.database.connection, name, parameters.length))
     throw new SqlError('InvalidSql', `SQL uses the name ${name} itself: choose another one`);
-  // DuckDB reads the types, as those of a query without rows.
+  // Let DuckDB parse the types, through a query that is only prepared.
   const query = new ComposedSql(sql).add('select cast(null as ', returns, ')');
   for (const { type } of parameters) query.add(', cast(null as ', type, ')');
   const { first, close } = await context.prepareQuery(query);
@@ -47,7 +47,7 @@ export async function prepareFunction(context: ChangeContext, change: ChangeOf<'
   };
 }
 
-/** Some words have a meaning of their own before a bracket, such as `coalesce`. Then the function would never be called. */
+/** Whether the name is a built-in function, or syntax such as `coalesce(`, in which case the user's function would never be called. */
 async function isTaken(connection: DuckDBConnection, name: string, parameters: number): Promise<boolean> {
   const call = `select ${name}(${new Array(parameters).fill('null').join(', ')})`;
   const calls = await readStatement(connection, call).then(
@@ -66,7 +66,7 @@ function withoutTypes(name: string, code: string): string {
   }
 }
 
-/** Views that call it fail from then on. */
+/** Views that call the function will fail afterwards. */
 export async function dropFunction(
   { services, user }: ChangeContext,
   { name, isLenient }: ChangeOf<'drop function'>,

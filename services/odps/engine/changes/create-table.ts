@@ -41,7 +41,7 @@ export async function prepareCreate(context: ChangeContext, change: Create): Pro
   };
 }
 
-/** Of a table that begins empty: a query without rows. So DuckDB reads the types. */
+/** For a column list, builds a query without rows, so that DuckDB parses the types. */
 function queryOf(sql: string, change: Create): ComposedSql {
   const query = new ComposedSql(sql);
   if (change.kind === 'create table as') return query.add(change.query);
@@ -50,7 +50,7 @@ function queryOf(sql: string, change: Create): ComposedSql {
   return query.add(' where false');
 }
 
-/** The names of a result are unique, because DuckDB changes those that are not. */
+/** Adds the `not null` flags. DuckDB renames duplicate result columns, so a changed name means a duplicate. */
 function defined(found: TableColumn[], change: Create): TableColumn[] {
   if (change.kind === 'create table as') return found;
   return found.map((column, i) => {

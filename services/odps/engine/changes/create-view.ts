@@ -5,14 +5,14 @@ import { lentDirectory } from '../../core/lent-path.ts';
 import { checkTable } from '../check-rights.ts';
 import type { ChangeContext, PreparedChange } from './context.ts';
 
-/** A view is the text of a query. The query must be possible when the view is made, but does not run. */
+/** A view is stored as the text of its query. The query must bind when the view is created, but is not run. */
 export async function prepareView(context: ChangeContext, change: ChangeOf<'create view'>): Promise<PreparedChange> {
   const { services, user } = context;
   const { table: name, replaces, isLenient } = change;
   checkTable(user, 'write', name, services.cluster);
   const query = new ComposedSql(context.sql).add(change.query);
   if (query.sql.includes(lentDirectory(services.cluster, '')))
-    throw new SqlError('InvalidSql', "a view can't read a file of your machine; make a table of it with: create table … as from 'FILE'");
+    throw new SqlError('InvalidSql', "a view can't read a file on your computer; make a table of it with: create table … as from 'FILE'");
   const { first, close } = await context.prepareQuery(query);
   close();
   if (first.parameters.length > 0) throw new SqlError('InvalidSql', 'a view has no parameters');

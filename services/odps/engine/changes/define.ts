@@ -1,4 +1,4 @@
-/** Changes that need no query: of columns, names and comments, and those that take all rows away. */
+/** Changes that need no query: drops, renames, comments, schemas and `truncate`. */
 import { hasCode } from '../../../base/errors.ts';
 import { SqlError } from '../../contract.ts';
 import { dropColumn, knownColumn, renameColumn } from '../../core/alter-columns.ts';
@@ -90,13 +90,13 @@ async function drop(
   return { command: kind.toUpperCase() };
 }
 
-/** Takes away all rows that are there now. What others add at the same time stays. */
+/** Removes all existing rows. Rows inserted concurrently stay. */
 export async function truncate(context: ChangeContext, name: string): Promise<ChangeAnswer> {
   const { id, files } = await findTable(context, name);
   try {
     await context.services.store.publish(id, { change: 'truncate', add: [], remove: files.map(({ path }) => path) });
   } catch (error) {
-    // Another statement has written some of them anew.
+    // A concurrent statement rewrote some of the files, so retry.
     if (hasCode(error, 'Conflict')) return truncate(context, name);
     throw error;
   }

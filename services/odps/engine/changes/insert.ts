@@ -33,10 +33,10 @@ export async function prepareInsert(context: ChangeContext, change: Insert): Pro
   return { ...prepared, parameters: await withColumnTypes(services.database.connection, prepared.parameters, wanted) };
 }
 
-/** @param runs gives the rows. It is closed if they do not fit */
+/** @param runs produces the rows. It is closed if their columns don't match the table */
 export async function insertRows(context: ChangeContext, change: Omit<Insert, 'query' | 'kind'>, runs: Runs): Promise<PreparedChange> {
   const { store } = context.services;
-  // A later run can have other columns than the first.
+  // A later run may have different columns than the first.
   const given = (table: StoredTable, { columns } = runs.first) =>
     givenColumns(
       table,
@@ -56,7 +56,7 @@ export async function insertRows(context: ChangeContext, change: Omit<Insert, 'q
       const found = await findTable(context, change.table);
       const fixed = await fixedValues(context, found, change, signal);
       const query = await runs.run(values, signal);
-      // A query that reads the table replaces the state that it has read, and not a later one.
+      // If the query reads the target table, the overwrite is based on the version that it read, not a later one.
       const table = query.stored.find(({ id }) => id === found.id) ?? found;
       const targets = given(table, query);
       refuseRegionalText(query, targets);
@@ -68,7 +68,7 @@ export async function insertRows(context: ChangeContext, change: Omit<Insert, 'q
   };
 }
 
-/** A cast would read `1.000` as one. */
+/** Refuses to cast locale-formatted text to a number: `1.000` would become 1. */
 function refuseRegionalText({ columns, tables }: OpenQuery, targets: readonly TableColumn[]): void {
   const texts = tables.flatMap((table) => table.columns).filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
   for (const [i, { name }] of columns.entries()) {
@@ -80,7 +80,7 @@ function refuseRegionalText({ columns, tables }: OpenQuery, targets: readonly Ta
   }
 }
 
-/** The values in `partition (day = '2026-01-01')`, by the ids of the columns. */
+/** The values in `partition (day = '2026-01-01')`, by column id. */
 async function fixedValues(
   context: ChangeContext,
   table: StoredTable,

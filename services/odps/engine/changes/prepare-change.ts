@@ -10,7 +10,7 @@ import { prepareView } from './create-view.ts';
 import { isDefinition, prepareDefinition } from './define.ts';
 import { prepareInsert } from './insert.ts';
 
-/** Reads what a statement needs, and changes nothing yet. Errors: all of SqlError. */
+/** Prepares a DDL or DML statement without changing anything yet. Errors: all of SqlError. */
 export async function prepareChange(context: ChangeContext, change: Change): Promise<PreparedChange> {
   await refuseOtsChange(context.services.store, change);
   if (isDefinition(change)) return prepareDefinition(context, change);

@@ -19,13 +19,14 @@ interface Rewritten {
   /** Stored, but not published. */
   add: TableFile[];
   remove: string[];
-  /** That have changed. */
+  /** Number of changed rows. */
   rows: number;
 }
 
 /**
- * Writes all files anew that have rows of the result. These rows are left out, or get new values. One file after the other, so that a change of any size needs little
- * disk. @param given the new values. If there are none, the rows are left out
+ * Rewrites each file that contains rows of the result, deleting or updating those rows. It works file by file, so a change of any size needs little
+ * disk space.
+ * @param given the new values; empty to delete the rows
  */
 export async function rewriteFiles(
   { storage, store }: Pick<QueryServices, 'storage' | 'store'>,
@@ -51,7 +52,7 @@ export async function rewriteFiles(
     add.push(...(await store.store(table.id, written, signal)));
     for (const { path } of written) await rm(path);
   }
-  // Files that nobody has published for a day are deleted.
+  // Unpublished files are garbage-collected after a day.
   if (Date.now() - beginMs > UNPUBLISHED_MS_MAX)
     throw new SqlError('TooLarge', 'the change has taken too long', { details: { hint: 'Change the rows of fewer files at a time.' } });
   return { add, remove: chosen.map(([place]) => table.files[place]!.path), rows: chosen.reduce((sum, [, rows]) => sum + rows, 0) };
