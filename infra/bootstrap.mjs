@@ -7,12 +7,12 @@ import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { runTests } from './run-tests.mjs';
+import { runTests } from '../test/runner/run-tests.mjs';
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const NODE_MIN = [20, 20];
 const STAMP = join(ROOT, 'node_modules', '.feitian-installed');
-const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--config=infra/vitest.config.ts'];
+const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--config=test/runner/vitest.config.ts'];
 
 /** Node's arguments for each command. */
 const COMMANDS = {

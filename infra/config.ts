@@ -1,10 +1,10 @@
 import { join, resolve } from 'node:path';
-import type { RoleConfig } from '../services/base/role.ts';
+import type { RoleConfig } from '../services/roles/config-contract.ts';
 import type { Endpoint, RoleNeeds, Setting, SettingsOf } from '../services/roles/contract.ts';
 import type { SecurityConfig } from '../services/zhongkui/contract.ts';
 import { readRestored } from './backup/restored-file.ts';
 import { ClusterError } from './errors.ts';
-import { type RoleName, roleOf } from './roles.ts';
+import { type RoleName, roleOf } from './roles/all.ts';
 import { COMMON_SETTINGS, endpointSettings } from './settings.ts';
 import { type Environment, temporalFromEnvironment } from './temporal-config.ts';
 

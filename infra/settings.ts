@@ -2,7 +2,7 @@
 import { availableParallelism, totalmem } from 'node:os';
 import { z } from 'zod';
 import { type Endpoint, type Setting, setting } from '../services/roles/contract.ts';
-import { ROLES } from './roles.ts';
+import { ROLES } from './roles/all.ts';
 
 const NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 const name = z.string().regex(NAME, 'must be lower-case letters, digits and dashes');

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ClientConfigProfile } from '@temporalio/envconfig';
-import type { TemporalConfig } from '../services/base/role.ts';
+import type { TemporalConfig } from '../services/roles/config-contract.ts';
 import { ClusterError } from './errors.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;

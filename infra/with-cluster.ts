@@ -1,5 +1,5 @@
-import { inCluster, usePangu } from './cli/ui/cluster.ts';
-import { findCluster } from './cli/ui/find-cluster.ts';
+import { inCluster, usePangu } from './connect/cluster.ts';
+import { findCluster } from './connect/find-cluster.ts';
 import type * as client from './client.d.ts';
 
 /** What `feitian/client` offers. Its type keeps the clients in step with client.d.ts. */

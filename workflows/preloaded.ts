@@ -25,7 +25,7 @@ import * as panguWork from '../services/pangu/work-contract.ts';
 import * as rds from '../services/rds/contract.ts';
 import * as rdsWork from '../services/rds/work-contract.ts';
 import * as steps from '../services/roles/steps-contract.ts';
-import * as tables from '../services/tables/contract.ts';
+import * as tables from '../services/datasets/contract.ts';
 
 for (const module of [
   ace,

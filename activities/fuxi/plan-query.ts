@@ -1,8 +1,8 @@
 import { heartbeat } from '@temporalio/activity';
 import { FuxiError, type InputFormat, type TableOptions } from '../../services/fuxi/contract.ts';
 import { publishedOutput, type Task } from '../../services/fuxi/core/document.ts';
-import type { TableReading } from '../../services/tables/contract.ts';
-import { describeReading } from '../../services/tables/core/describe-reading.ts';
+import type { TableReading } from '../../services/datasets/contract.ts';
+import { describeReading } from '../../services/datasets/core/describe-reading.ts';
 import { refuse } from './failures.ts';
 import { type PlannedFile, versionsOf } from './find-input.ts';
 import type { FuxiServices } from './services.ts';

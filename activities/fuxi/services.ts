@@ -1,4 +1,4 @@
-import type { SharedStore } from '../../services/fuxi/files-contract.ts';
+import type { SharedStore } from '../../services/datasets/files-contract.ts';
 import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';

@@ -9,7 +9,7 @@ import { putChunks } from '../../services/pangu/chunk/put-back/put-chunks.ts';
 import type { StoredChunk } from '../../services/pangu/client.ts';
 import { chunksToPut } from '../../services/pangu/master/restore/chunks-to-put.ts';
 import { settleRestored } from '../../services/pangu/master/restore/settle-restored.ts';
-import { formatBytes } from '../cli/ui/units.ts';
+import { formatBytes } from '../terminal/units.ts';
 import { type Layout, layoutOf } from '../cluster/layout.ts';
 import { type ClusterNodes, readNodes, writeNodes } from '../cluster/nodes-file.ts';
 import { useClonedDisks } from './machine-disks.ts';

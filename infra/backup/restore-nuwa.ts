@@ -3,7 +3,7 @@ import { applyBatch } from '../../services/nuwa/core/tree/apply.ts';
 import type { Command } from '../../services/nuwa/core/tree/command.ts';
 import { restoreFiles } from '../../services/nuwa/log/restore.ts';
 import { loadSnapshot, snapshotMark, writeSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
-import { restoreServer } from '../cli/ui/nuwa-restore.ts';
+import { restoreServer } from './restore-nuwa-server.ts';
 import { layoutOf } from '../cluster/layout.ts';
 import { newNuwaServers, readNuwaServers, writeNuwaServers } from '../cluster/nuwa-servers.ts';
 import { wantedPort } from '../cluster/ports.ts';

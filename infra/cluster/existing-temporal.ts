@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { messageOf } from '../../services/base/errors.ts';
 import { processStartTime } from '../../services/base/process.ts';
-import type { TemporalConfig } from '../../services/base/role.ts';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { ClusterError } from '../errors.ts';
 

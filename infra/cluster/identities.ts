@@ -1,6 +1,6 @@
 import { ADMIN, ensureIdentity, ensureIssuer, type Issuer, type KeyDirectory, keyDirectory } from '../../services/zhongkui/client.ts';
 import type { Capability, SecurityConfig } from '../../services/zhongkui/contract.ts';
-import type { RoleName } from '../roles.ts';
+import type { RoleName } from '../roles/all.ts';
 import { inKeys } from '../security/keys-lock.ts';
 import { adminGrants, grantsOfAll } from '../security/role-grants.ts';
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { ROLE_NAMES } from '../roles.ts';
+import { ROLE_NAMES } from '../roles/all.ts';
 
 /** Paths of everything in a local cluster. All of it is below one directory, so that deleting the directory deletes the cluster. */
 export interface Layout {

@@ -1,9 +1,9 @@
 /** What an upgrade needs to know of the group of Nuwa servers, so that most of them always work. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { openIdentity } from '../../services/zhongkui/client.ts';
-import { useCommandTls } from '../cli/ui/machine-tls.ts';
-import { asAddress, callingServers } from '../cli/ui/nuwa.ts';
-import { askGroup, type GroupView, viewOf } from '../cli/ui/nuwa-group.ts';
+import { useCommandTls } from '../connect/machine-tls.ts';
+import { asAddress, callingServers } from '../cli/nuwa/nuwa-verb.ts';
+import { askGroup, type GroupView, viewOf } from '../connect/nuwa-group.ts';
 import type { Layout } from './layout.ts';
 import { type NuwaServer, readNuwaServers } from './nuwa-servers.ts';
 import type { StartContext } from './start-context.ts';

@@ -3,7 +3,7 @@
 import type { RoleNeeds } from '../../services/roles/contract.ts';
 import type { MachineFiles } from '../../services/zhongkui/client.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
-import { ROLE_NAMES, type RoleName, roleOf } from '../roles.ts';
+import { ROLE_NAMES, type RoleName, roleOf } from '../roles/all.ts';
 import { endpointSettings } from '../settings.ts';
 import type { Layout } from './layout.ts';
 import { membersText, type NuwaServer } from './nuwa-servers.ts';

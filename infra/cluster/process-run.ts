@@ -36,7 +36,7 @@ export function processName(role: string, of: string | undefined): string {
   return of ? `${role}/${of}` : role;
 }
 
-/** What a role's process tells the launcher; see cli/commands/run.ts. */
+/** What a role's process tells the launcher; see cli/cluster/run.ts. */
 export type ProcessMessage =
   | { kind: 'ready'; address?: string }
   /** It only waits for its port, which the process that it replaces still has. */

@@ -1,7 +1,7 @@
 /** The processes of a cluster as Nuwa knows them: each one registers with its metrics. One that has died or hangs is missing after 5 s. */
 import { unless } from '../../services/base/errors.ts';
 import { reachableHost } from '../../services/base/reachable-host.ts';
-import type { RoleConfig } from '../../services/base/role.ts';
+import type { RoleConfig } from '../../services/roles/config-contract.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import { METRICS_SERVICE } from '../../services/shennong/contract.ts';
 

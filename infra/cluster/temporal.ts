@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@temporalio/client';
 import { messageOf } from '../../services/base/errors.ts';
-import type { TemporalConfig } from '../../services/base/role.ts';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { DAYU_SEARCH_ATTRIBUTES } from '../../services/dayu/contract.ts';
 import { SEARCH_ATTRIBUTES as FUXI_SEARCH_ATTRIBUTES } from '../../services/fuxi/contract.ts';

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from '@temporalio/client';
 import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
-import { describeFailure, explainFailure } from '../cli/ui/failure.ts';
-import { lastProgress } from '../cli/ui/follow-workflow.ts';
-import { newJobId } from '../cli/ui/job-document.ts';
-import { type JobPicture, watchJob } from '../cli/ui/watch-job.ts';
+import { describeFailure, explainFailure } from '../temporal/failure.ts';
+import { lastProgress } from '../temporal/follow-workflow.ts';
+import { newJobId } from '../cli/fuxi/job-document.ts';
+import { type JobPicture, watchJob } from '../cli/fuxi/watch-job.ts';
 
 const DOCUMENT = new URL('../examples/wordcount.json', import.meta.url);
 

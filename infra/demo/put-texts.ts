@@ -1,5 +1,5 @@
 import type { PanguClient } from '../../services/pangu/contract.ts';
-import { createBytesBar } from '../cli/ui/bars.ts';
+import { createBytesBar } from '../terminal/bars.ts';
 import type { Texts } from './texts.ts';
 import { WordTally } from './word-tally.ts';
 

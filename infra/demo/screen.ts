@@ -1,6 +1,6 @@
 import picocolors from 'picocolors';
 import { widthOf } from '../../services/base/columns.ts';
-import { formatMs } from '../cli/ui/units.ts';
+import { formatMs } from '../terminal/units.ts';
 
 const NAME_WIDTH = 22;
 

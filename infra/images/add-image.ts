@@ -8,7 +8,7 @@ import { type Image, layoutOf } from '../../services/ecs/images.ts';
 import { writeSparse } from '../../services/ecs/sparse.ts';
 import { checkDiskBytes, checkNameIsFree, cloneImage, storeImage } from '../../services/ecs/store-image.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
-import { say } from '../cli/ui/action.ts';
+import { say } from '../terminal/action.ts';
 import { buildDebian, type DebianOptions } from './build-debian.ts';
 import { type Bytes, decompress, peek } from './byte-streams.ts';
 import { compressionOf, type Format, formatOf } from './image-format.ts';

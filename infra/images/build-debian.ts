@@ -2,7 +2,7 @@
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { shellWords } from '../../services/base/shell-words.ts';
-import { say } from '../cli/ui/action.ts';
+import { say } from '../terminal/action.ts';
 import { bootSectors, PARTITION_OFFSET } from './boot-sectors.ts';
 import { BOOT_PACKAGES, DPKG_OPTIONS, GRUB_FILES, GRUB_SCRIPT, INITRD_SCRIPT, SYSTEM_PACKAGES, SYSTEM_SCRIPT } from './debian-recipe.ts';
 import { requirePrograms, run } from './programs.ts';

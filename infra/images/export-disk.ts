@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { hasErrno } from '../../services/base/errno.ts';
 import { saveDisk } from '../../services/ecs/save-disk.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
-import { say } from '../cli/ui/action.ts';
+import { say } from '../terminal/action.ts';
 import { requirePrograms, run } from './programs.ts';
 import { inWorkspace, withProgress } from './workspace.ts';
 

@@ -6,10 +6,10 @@ import { addAbortSignal } from 'node:stream';
 import { hasErrno } from '../../services/base/errno.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { MIB } from '../../services/ecs/contract.ts';
-import { isObject, parseObjectPath } from '../../services/fuxi/core/object-path.ts';
+import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { type Objects, readObject } from '../../services/ots/objects.ts';
 import { type PanguClient, PanguError } from '../../services/pangu/contract.ts';
-import { UsageError } from '../cli/ui/action.ts';
+import { UsageError } from '../terminal/action.ts';
 import type { Bytes } from './byte-streams.ts';
 
 export interface Stores {

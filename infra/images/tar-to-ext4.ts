@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { EcsError } from '../../services/ecs/contract.ts';
-import { say } from '../cli/ui/action.ts';
+import { say } from '../terminal/action.ts';
 import { type Program, ProgramFailed, run } from './programs.ts';
 import type { Workspace } from './workspace.ts';
 

@@ -2,9 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { messageOf } from '../../services/base/errors.ts';
-import { say } from '../cli/ui/action.ts';
-import { createBytesBar } from '../cli/ui/bars.ts';
-import { untilInterrupted } from '../cli/ui/interrupt.ts';
+import { say } from '../terminal/action.ts';
+import { createBytesBar } from '../terminal/bars.ts';
+import { untilInterrupted } from '../terminal/interrupt.ts';
 
 export interface Workspace {
   /** For temporary files. Only this user can enter it. */

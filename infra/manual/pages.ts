@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { ROLES } from '../roles.ts';
+import { ROLES } from '../roles/all.ts';
 import { describeCommands, type PagesOf } from './commands.ts';
 import { describeContainer } from './containers.ts';
 import { describeRoles, describeSettings } from './settings.ts';

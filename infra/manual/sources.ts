@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { createProgram } from '../cli/program.ts';
-import { ROLES } from '../roles.ts';
+import { ROLES } from '../roles/all.ts';
 import { ALL_SETTINGS } from '../settings.ts';
 import type { RoleFacts, Setting } from './settings.ts';
 

@@ -1,6 +1,6 @@
 import type { Rights } from '../../services/roles/contract.ts';
 import { type Capability, OPERATIONS } from '../../services/zhongkui/contract.ts';
-import { ROLES, type RoleName, roleOf } from '../roles.ts';
+import { ROLES, type RoleName, roleOf } from '../roles/all.ts';
 
 /**
  * Roles that register in Nuwa need a session and a registration, and read the revocations. Nuwa's tree is open to every authenticated caller

@@ -1,7 +1,7 @@
 import { hasCode } from '../../services/base/errors.ts';
 import { ensureIdentity, ensureIssuer, keyDirectory, readTrustFile, writeTrustFile } from '../../services/zhongkui/client.ts';
 import { ClusterError } from '../errors.ts';
-import { isRoleName, ROLE_NAMES, type RoleName, roleOf } from '../roles.ts';
+import { isRoleName, ROLE_NAMES, type RoleName, roleOf } from '../roles/all.ts';
 import { inKeys } from './keys-lock.ts';
 import { adminGrants, grantsOfAll } from './role-grants.ts';
 

@@ -1,6 +1,6 @@
 /** The files with which systemd runs the processes of Feitian. See systemd.service(5), systemd.kill(5) and systemd.exec(5). */
 import { CONTROLLERS } from '../../services/base/enable-controllers.ts';
-import { ROLE_NAMES, type RoleName } from '../roles.ts';
+import { ROLE_NAMES, type RoleName } from '../roles/all.ts';
 
 export interface Unit {
   /** Such as `feitian-tubo.service`. */

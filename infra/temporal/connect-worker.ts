@@ -1,5 +1,5 @@
 import { NativeConnection } from '@temporalio/worker';
-import type { TemporalConfig } from '../../services/base/role.ts';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { connectionOptions, untilItAnswers } from './connect.ts';
 
 /** In a separate file, because loading the code for workers takes half a second of CPU time, which plain clients do not need. */

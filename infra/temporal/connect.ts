@@ -4,7 +4,7 @@ import { backoffMs } from '../../services/base/backoff.ts';
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { systemRandom } from '../../services/base/random.ts';
-import type { TemporalConfig } from '../../services/base/role.ts';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 
 /** How long to wait for a server that is starting. Once connected, clients and workers (connect-worker.ts) reconnect by themselves. */
 const WAIT_MS = 30_000;

@@ -1,8 +1,8 @@
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import { FEITIAN_QUEUE, FUXI_CODES, type FuxiCode, FuxiError, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
 import { ODPS_QUERY, type QueryDocument, type QueryProgress, type RunningQuery } from '../../services/odps/query-contract.ts';
-import { explainFailure } from '../cli/ui/failure.ts';
-import { followProgress, queryProgress } from '../cli/ui/follow-workflow.ts';
+import { explainFailure } from './failure.ts';
+import { followProgress, queryProgress } from './follow-workflow.ts';
 
 /** Starts the workflow of a large query. */
 export async function startQuery(client: Client, workflowId: string, document: QueryDocument): Promise<RunningQuery> {

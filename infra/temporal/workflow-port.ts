@@ -1,5 +1,5 @@
 import { WorkflowExecutionAlreadyStartedError, WorkflowNotFoundError } from '@temporalio/client';
-import type { TemporalConfig } from '../../services/base/role.ts';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import type { RolloutPort } from '../../services/dayu/contract.ts';
 import { FEITIAN_QUEUE, type WorkflowPort } from '../../services/fuxi/contract.ts';
 import type { QueryPort } from '../../services/odps/query-contract.ts';

@@ -5,7 +5,7 @@ import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { listenAt } from './listen-at.ts';
 import { OpenConnections } from './open-connections.ts';
-import type { RoleConfig } from './role.ts';
+import type { RoleConfig } from '../roles/config-contract.ts';
 
 /** Keep-alive timeout. Longer than that of clients and proxies, so that no connection is closed while they send a request. */
 const IDLE_MS_MAX = 75_000;

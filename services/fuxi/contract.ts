@@ -2,10 +2,10 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
-import type { TableReading } from '../tables/contract.ts';
+import type { TableReading } from '../datasets/contract.ts';
 import type { SortOrder } from './core/sort-options.ts';
 
-export { type TableOptions, tableOptionsSchema } from '../tables/contract.ts';
+export { type TableOptions, tableOptionsSchema } from '../datasets/contract.ts';
 
 /**
  * The types and names that workflows, activities, FuxiMaster, Tubo and programs in containers share, and what Tubo answers.
@@ -167,7 +167,7 @@ export type Splits = string | SplitsFile;
 /** Ranges are `[file index, offset, length]`. A record belongs to the range that contains its first byte. Only with the format `file`, a range can be empty. */
 export interface SplitsFile {
   files: string[];
-  /** The version of each file (`versionOf` in files-contract.ts). A reader fails if it finds another one. An empty version is not checked. */
+  /** The version of each file (`versionOf` in services/datasets/files-contract.ts). A reader fails if it finds another one. An empty version is not checked. */
   versions?: string[];
   /** The name of each file below the destination, for the operator `copy`. */
   names?: string[];

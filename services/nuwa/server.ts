@@ -1,7 +1,7 @@
 import { systemClock } from '../base/clock.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { systemRandom } from '../base/random.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { implement, serve } from '../kuafu/server.ts';
 import { correctAddress } from './background/correct-address.ts';
 import { nuwaService } from './contract.ts';

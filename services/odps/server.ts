@@ -5,7 +5,7 @@ import { isDatabaseAway } from '../base/database.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { createMetrics } from '../base/metrics.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { connectObjects, queryLimit } from '../fuxi/client.ts';
 import { implement } from '../kuafu/server.ts';
 import { OSS_SERVICE } from '../oss/contract.ts';

@@ -2,7 +2,7 @@ import { createFindKey, ensureClusterKey } from '../access-keys/client.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { measureRequests } from '../base/measure-requests.ts';
 import { createMetrics } from '../base/metrics.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { implement } from '../kuafu/server.ts';
 import { runRole } from '../roles/client.ts';
 import { adminHandlers } from './admin/handlers.ts';

@@ -1,7 +1,7 @@
 import type { Role } from '../roles/contract.ts';
 import { REGION } from './core/describe.ts';
 
-/** `infra/ots.ts` starts it, because restores need the programs of Postgres. */
+/** `infra/roles/ots.ts` starts it, because restores need the programs of Postgres. */
 export const otsRole = {
   name: 'ots',
   about: 'tables for DynamoDB clients',

@@ -3,7 +3,7 @@ import { systemClock } from '../base/clock.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { type Loop, startLoop } from '../base/loop.ts';
 import { onDemand } from '../base/on-demand.ts';
-import type { RoleConfig, RunningRole } from '../base/role.ts';
+import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
 import { implement } from '../kuafu/server.ts';
 import { runRole } from '../roles/client.ts';
 import { startWantedWork } from './background/start-work.ts';

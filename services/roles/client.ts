@@ -2,7 +2,7 @@ import { Closers } from '../base/closers.ts';
 import type { Database } from '../base/database.ts';
 import { newId } from '../base/ids.ts';
 import type { Logger } from '../base/log.ts';
-import type { RoleConfig, RunningRole } from '../base/role.ts';
+import type { RoleConfig, RunningRole } from './config-contract.ts';
 import type { Implementation, KuafuClient } from '../kuafu/contract.ts';
 import { serve } from '../kuafu/server.ts';
 import { joinCluster } from '../nuwa/client.ts';

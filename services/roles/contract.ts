@@ -1,9 +1,9 @@
 /**
- * What a role says about itself. Each room has a `role.ts` beside the code that the role runs, and `infra/roles.ts` lists them. From these declarations come the
+ * What a role says about itself. Each room has a `role.ts` beside the code that the role runs, and `infra/roles/all.ts` lists them. From these declarations come the
  * flags and variables of `feitian run`, the keys, ports and order of start of a local cluster, its `cluster.json`, and the tables in the manual.
  */
 import type { z } from 'zod';
-import type { StartRole } from '../base/role.ts';
+import type { StartRole } from './config-contract.ts';
 import type { Capability } from '../zhongkui/contract.ts';
 
 export interface Role {

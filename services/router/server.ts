@@ -1,5 +1,5 @@
 import { createLogger, type Logger } from '../base/log.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { type EndpointOptions, serveEndpoint } from '../base/serve-endpoint.ts';
 import { connectNuwa } from '../nuwa/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';

@@ -1,7 +1,7 @@
 import { systemClock } from '../base/clock.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { createMetrics, type Sample, tellWhenAsked } from '../base/metrics.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { NODES_PATH, TUBO_SERVICE } from '../fuxi/contract.ts';
 import { implement } from '../kuafu/server.ts';
 import { SERVICES_PATH, serviceInfoSchema } from '../nuwa/contract.ts';

@@ -4,7 +4,7 @@ import { newId } from '../base/ids.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { persist } from '../base/persist.ts';
-import type { RoleConfig, RunningRole } from '../base/role.ts';
+import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
 import { implement, serve } from '../kuafu/server.ts';
 import { joinCluster } from '../nuwa/client.ts';

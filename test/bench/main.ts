@@ -1,4 +1,4 @@
-import { renderTable } from '../../infra/cli/ui/table.ts';
+import { renderTable } from '../../infra/terminal/table.ts';
 import { argumentsOf } from '../helpers/arguments.ts';
 
 /**

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { renderTable } from '../../infra/cli/ui/table.ts';
+import { renderTable } from '../../infra/terminal/table.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { syncsPerSecond } from './nuwa/disk.ts';
 import { goLoad } from './nuwa/go-client.ts';

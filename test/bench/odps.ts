@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { renderTable } from '../../infra/cli/ui/table.ts';
+import { renderTable } from '../../infra/terminal/table.ts';
 import { openCluster } from '../helpers/cluster.ts';
 import { runProcess } from './batch/peers.ts';
 import type { BenchOptions, Row } from './main.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { dayuAgentOf } from '../../infra/cli/ui/dayu.ts';
-import { shutDownMachines } from '../../infra/cli/ui/ecs/local-machines.ts';
+import { dayuAgentOf } from '../../infra/connect/dayu.ts';
+import { shutDownMachines } from '../../infra/cli/ecs/local-machines.ts';
 import { sendSignal } from '../../services/base/process.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { commandsOf, expectCounted, KEEPER, pidsOf } from '../services/ecs/commands.ts';

@@ -1,7 +1,7 @@
 import { mkdir, readFile, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Remedy } from '../../infra/cli/ui/remedies.ts';
+import type { Remedy } from '../../infra/cli/shennong/remedies.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { newId } from '../../services/base/ids.ts';
 import { parseServiceInfo } from '../../services/nuwa/contract.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createExchange } from '../../activities/fuxi/exchange.ts';
-import { callByName, describeServices } from '../../infra/cli/ui/rpc.ts';
+import { callByName, describeServices } from '../../infra/cli/kuafu/rpc-calls.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { type AttemptPlace, attemptTokenParts } from '../../services/fuxi/attempt-contract.ts';
 import { attemptPath, type BatchRequest, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';

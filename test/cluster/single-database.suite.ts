@@ -3,7 +3,7 @@ import { readdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { Address } from '../../infra/cli/ui/rds/address.ts';
+import type { Address } from '../../infra/cli/rds/address.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { postgresPrograms } from '../../infra/setup/postgres.ts';
 import { Records } from '../../services/rds/client.ts';

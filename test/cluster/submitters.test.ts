@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { explainFailure } from '../../infra/cli/ui/failure.ts';
+import { explainFailure } from '../../infra/temporal/failure.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { odpsService } from '../../services/odps/contract.ts';
 import { ODPS_QUERY, queryDocumentSchema } from '../../services/odps/query-contract.ts';

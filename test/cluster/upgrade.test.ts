@@ -75,7 +75,7 @@ test('an upgrade goes back if a process of the new version does not start', UPGR
   const { version } = await cluster.cluster.status();
   const { code, stderr } = await upgradeTo('99.0.0', {
     // Not in a service: then the workflows would be compiled again.
-    'infra/load-role.ts': [
+    'infra/roles/load-role.ts': [
       '  const start = await roleOf(name).load();',
       "  if (name === 'fuxi-master') throw new Error('this version has a fault');\n  const start = await roleOf(name).load();",
     ],
@@ -123,7 +123,7 @@ test('an upgrade is noticed neither by jobs, nor by clients of Pangu, Nuwa, S3 a
     '  kuafuProxyRole,\n]',
     '  kuafuProxyRole,\n  helloRole,\n]',
   ];
-  const { code, stdout, stderr } = await upgradeTo('100.0.0', { 'infra/roles.ts': roles }, await shownFiles());
+  const { code, stdout, stderr } = await upgradeTo('100.0.0', { 'infra/roles/all.ts': roles }, await shownFiles());
   working.on = false;
   expect([code, stderr]).toEqual([0, '']);
   expect(stdout).toMatch(/upgraded from \S+ to 100\.0\.0/);

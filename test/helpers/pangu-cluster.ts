@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { migrateDatabase } from '../../infra/database.ts';
 import { openDatabase } from '../../services/base/database.ts';
 import { silentLogger } from '../../services/base/log.ts';
-import type { RoleConfig } from '../../services/base/role.ts';
+import type { RoleConfig } from '../../services/roles/config-contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { startNuwa } from '../../services/nuwa/server.ts';
 import { type ChunkServerOptions, startChunkServer } from '../../services/pangu/chunk/server.ts';

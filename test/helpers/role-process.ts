@@ -2,8 +2,8 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import { compiledTestProgram } from '../../infra/bin/compile.mjs';
-import type { RoleName } from '../../infra/roles.ts';
-import type { RoleConfig } from '../../services/base/role.ts';
+import type { RoleName } from '../../infra/roles/all.ts';
+import type { RoleConfig } from '../../services/roles/config-contract.ts';
 
 export interface RoleProcess {
   readonly address: string;

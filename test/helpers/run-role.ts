@@ -1,9 +1,9 @@
 import { writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { startRole } from '../../infra/load-role.ts';
-import { isRoleName, type RoleName } from '../../infra/roles.ts';
+import { startRole } from '../../infra/roles/load-role.ts';
+import { isRoleName, type RoleName } from '../../infra/roles/all.ts';
 import { armFaultPoint } from '../../services/base/fault-points.ts';
-import type { RoleConfig, RunningRole } from '../../services/base/role.ts';
+import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 
 /** A process that plays one role for a test: `run-role.ts <role> <config as JSON> [<options of the role as JSON>]`. Prints its address; ends when its parent does. */
 const [role, config, options = '{}'] = process.argv.slice(2);

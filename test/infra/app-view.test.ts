@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { appStatus, appTable } from '../../infra/cli/ui/app/app-view.ts';
+import { appStatus, appTable } from '../../infra/cli/ace/app-view.ts';
 import { appDescriptor } from '../../services/ace/core/app-descriptor.ts';
 import type { Application, Instance } from '../../services/dayu/contract.ts';
 

@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { register } from '../../infra/cli/commands/fs.ts';
+import { register } from '../../infra/cli/pangu/fs.ts';
 import { openDatabase } from '../../services/base/database.ts';
 import { openStage, type Ran, runVerbs, type Stage } from './cli-stage.ts';
 

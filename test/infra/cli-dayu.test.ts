@@ -2,9 +2,9 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DefaultLogger, Runtime } from '@temporalio/worker';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { register as registerApp } from '../../infra/cli/commands/app.ts';
-import { register } from '../../infra/cli/commands/dayu.ts';
-import { register as registerFs } from '../../infra/cli/commands/fs.ts';
+import { register as registerApp } from '../../infra/cli/ace/app.ts';
+import { register } from '../../infra/cli/dayu/dayu.ts';
+import { register as registerFs } from '../../infra/cli/pangu/fs.ts';
 import { createWorkflowPort } from '../../infra/temporal/workflow-port.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import {

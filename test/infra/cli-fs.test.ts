@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { register as registerFs } from '../../infra/cli/commands/fs.ts';
-import { register as registerNuwa } from '../../infra/cli/commands/nuwa.ts';
-import { withPangu } from '../../infra/cli/ui/cluster.ts';
+import { register as registerFs } from '../../infra/cli/pangu/fs.ts';
+import { register as registerNuwa } from '../../infra/cli/nuwa/nuwa.ts';
+import { withPangu } from '../../infra/connect/cluster.ts';
 import { openStage, type Ran, runVerbs, type Stage } from './cli-stage.ts';
 import { COMMAND } from './feitian.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DefaultLogger, Runtime } from '@temporalio/worker';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { register } from '../../infra/cli/commands/job.ts';
+import { register } from '../../infra/cli/fuxi/job.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { type BatchRequest, FEITIAN_QUEUE, TUBO_SERVICE, tuboService } from '../../services/fuxi/contract.ts';
 import type { PlannedJob } from '../../services/fuxi/core/planned-job.ts';

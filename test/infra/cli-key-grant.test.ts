@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { register as registerKey } from '../../infra/cli/commands/key.ts';
+import { register as registerKey } from '../../infra/cli/zhongkui/key.ts';
 import { type Ran, runVerbs } from './cli-stage.ts';
 
 describe('feitian key grant', () => {

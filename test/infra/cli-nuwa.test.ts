@@ -2,7 +2,7 @@ import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { register } from '../../infra/cli/commands/nuwa.ts';
+import { register } from '../../infra/cli/nuwa/nuwa.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { Harness, leaderOf, type NuwaServer } from '../services/nuwa/harness.ts';

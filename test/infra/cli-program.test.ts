@@ -5,8 +5,8 @@ import type { Command } from 'commander';
 import { expect, test, vi } from 'vitest';
 import { placesOf } from '../../infra/cli/completion/places.ts';
 import { createProgram, verbOf } from '../../infra/cli/program.ts';
-import { findCluster } from '../../infra/cli/ui/find-cluster.ts';
-import { makingVerb, verb } from '../../infra/cli/ui/verb.ts';
+import { findCluster } from '../../infra/connect/find-cluster.ts';
+import { makingVerb, verb } from '../../infra/cli/shared/verb.ts';
 import { feitian } from './feitian.ts';
 
 /** @returns what the verb was told. */

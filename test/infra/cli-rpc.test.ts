@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { register } from '../../infra/cli/commands/rpc.ts';
+import { register } from '../../infra/cli/kuafu/rpc.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import type { KuafuServer } from '../../services/kuafu/contract.ts';
 import { serve } from '../../services/kuafu/server.ts';

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readPublicKeys } from '../../infra/cli/ui/ecs/public-keys.ts';
+import { readPublicKeys } from '../../infra/cli/ecs/public-keys.ts';
 
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPA0bjGROjdyoCHC8czGVAAlJ5EYVu5tIAx9uaD7LIpn ann@laptop';
 

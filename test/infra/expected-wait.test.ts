@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { expectedWaitMs, timeLeftMs } from '../../infra/cli/ui/expected-wait.ts';
+import { expectedWaitMs, timeLeftMs } from '../../infra/cli/fuxi/expected-wait.ts';
 import { noProgress } from '../../services/fuxi/core/progress.ts';
 
 test('the rest of a task takes as long as its instances did until now', () => {

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { historyFromJSON } from '@temporalio/common/lib/proto-utils.js';
 import { expect, test } from 'vitest';
-import { attemptsIn, type HistoryEvent, type TracedAttempt } from '../../infra/cli/ui/job-trace.ts';
-import { BARS_MAX, tracePage } from '../../infra/cli/ui/trace-page.ts';
+import { attemptsIn, type HistoryEvent, type TracedAttempt } from '../../infra/cli/fuxi/job-trace.ts';
+import { BARS_MAX, tracePage } from '../../infra/cli/fuxi/trace-page.ts';
 
 const attempt: TracedAttempt = {
   task: 'map',

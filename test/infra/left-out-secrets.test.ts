@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { leftOutSecrets } from '../../infra/cli/ui/app/left-out-secrets.ts';
+import { leftOutSecrets } from '../../infra/cli/ace/left-out-secrets.ts';
 import type { Application } from '../../services/dayu/contract.ts';
 
 const appWith = (secrets?: Record<string, string>): Application =>

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { extract } from 'tar';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { jobJsonSchema } from '../../infra/cli/ui/job-schema.ts';
-import { packPrograms } from '../../infra/cli/ui/local-programs.ts';
+import { jobJsonSchema } from '../../infra/cli/fuxi/job-schema.ts';
+import { packPrograms } from '../../infra/cli/fuxi/local-programs.ts';
 import { walk } from '../../services/dayu/package/walk.ts';
 import { jobSchema } from '../../services/fuxi/core/document.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { parseNotify } from '../../infra/cli/ui/notify.ts';
+import { parseNotify } from '../../infra/cli/shennong/notify.ts';
 import { localAlertmanagerConfig } from '../../infra/prometheus/local.ts';
 import type { Notify } from '../../infra/prometheus/notify.ts';
 import { copyPassword, withPasswordCopy } from '../../infra/prometheus/smtp-password.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { compareServers, judge, type Seen } from '../../infra/cli/ui/nuwa-compare.ts';
-import type { NuwaServerClient } from '../../infra/cli/ui/nuwa-group.ts';
+import { compareServers, judge, type Seen } from '../../infra/cli/nuwa/nuwa-compare.ts';
+import type { NuwaServerClient } from '../../infra/connect/nuwa-group.ts';
 import { Harness, type NuwaServer } from '../services/nuwa/harness.ts';
 
 const seen = (modifyRevision: number, text = `${modifyRevision}`): Seen => ({

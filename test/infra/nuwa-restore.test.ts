@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { restoreServer } from '../../infra/cli/ui/nuwa-restore.ts';
+import { restoreServer } from '../../infra/backup/restore-nuwa-server.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import type { GroupConfig, SnapshotMark } from '../../services/nuwa/core/raft/types.ts';
 import { restoreFiles } from '../../services/nuwa/log/restore.ts';

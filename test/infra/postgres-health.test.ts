@@ -1,6 +1,6 @@
 import postgres from 'postgres';
 import { expect, onTestFinished, test } from 'vitest';
-import { ofOwnPostgres } from '../../infra/cli/ui/postgres-health.ts';
+import { ofOwnPostgres } from '../../infra/cli/shennong/postgres-health.ts';
 import { withPostgres } from '../helpers/postgres.ts';
 
 test('a Postgres that runs but refuses new connections is not healthy', async () => {

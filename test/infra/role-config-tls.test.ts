@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { roleConfigs } from '../../infra/config.ts';
-import type { RoleName } from '../../infra/roles.ts';
+import type { RoleName } from '../../infra/roles/all.ts';
 
 const KEYS = { FEITIAN_DATA: '/d', FEITIAN_IDENTITY: '/k/a.pem', FEITIAN_TRUST: '/k/trust.json' };
 const CERTIFIED = { ...KEYS, FEITIAN_TLS_CERTIFICATE: '/m/machine.crt', FEITIAN_TLS_KEY: '/m/machine.key' };

@@ -1,6 +1,6 @@
 import { TestWorkflowEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createSchedule, removeSchedule, schedulesOf, timesOf } from '../../infra/cli/ui/app/schedules.ts';
+import { createSchedule, removeSchedule, schedulesOf, timesOf } from '../../infra/cli/ace/schedules.ts';
 import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
 import { CRON_WORKFLOW_TYPE } from '../../services/ace/contract.ts';
 import { eventually } from '../helpers/eventually.ts';

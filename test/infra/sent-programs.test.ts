@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import type { Client } from '@temporalio/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { sendArchives } from '../../infra/cli/ui/local-programs.ts';
+import { sendArchives } from '../../infra/cli/fuxi/local-programs.ts';
 import { cleanSentPrograms } from '../../infra/temporal/clean-sent-programs.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';

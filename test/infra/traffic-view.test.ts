@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeTraffic } from '../../infra/cli/ui/traffic-view.ts';
+import { describeTraffic } from '../../infra/cli/dayu/traffic-view.ts';
 
 test('the status of a service shows its ports of the router, and why one is not open', () => {
   const closed = { application: 'orders', port: 5432, host: 'm1', reason: 'address already in use' };

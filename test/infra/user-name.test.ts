@@ -1,6 +1,6 @@
 import { userInfo } from 'node:os';
 import { afterEach, expect, test, vi } from 'vitest';
-import { userName } from '../../infra/cli/ui/user-name.ts';
+import { userName } from '../../infra/cli/shared/user-name.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 

@@ -31,7 +31,7 @@ import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/planned
 import { INSTANCES_IN_JOB_MAX, SHARDS_AT_ONCE, shardsOf } from '../../services/fuxi/core/shards.ts';
 import { inputOf, outputOf } from '../../services/fuxi/core/task-ends.ts';
 import { withStages } from '../../services/fuxi/core/task-stages.ts';
-import { withTypesOf } from '../../services/fuxi/core/unlike-samples.ts';
+import { withTypesOf } from '../../services/datasets/core/unlike-samples.ts';
 import { usageOf } from '../../services/fuxi/core/usage.ts';
 import { joinWinners, replaceWinners } from '../../services/fuxi/core/winners.ts';
 import { invalidDocument } from '../invalid-document.ts';

@@ -17,7 +17,7 @@ import type { Activities } from '../../activities/index.ts';
 import { codeBlock } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import type { JobResult } from '../../services/fuxi/contract.ts';
-import { withAskedTypes } from '../../services/fuxi/core/unlike-samples.ts';
+import { withAskedTypes } from '../../services/datasets/core/unlike-samples.ts';
 import {
   type PlanRequest,
   type QueryDocument,

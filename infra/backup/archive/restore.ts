@@ -17,7 +17,7 @@ import { unpackBase } from '../../../services/archive/unpack-base.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 import { quantity } from '../../../services/base/units.ts';
-import { formatTime } from '../../cli/ui/units.ts';
+import { formatTime } from '../../terminal/units.ts';
 import { acceptParts } from '../../cluster/check-parts.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { ownPassword } from '../../cluster/own-password.ts';

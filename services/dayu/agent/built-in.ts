@@ -1,6 +1,6 @@
 /** Some services are parts of Feitian itself, such as the keepers of databases. They run the node's own program, and join the cluster as the node does. */
 import { fileURLToPath } from 'node:url';
-import type { RoleConfig } from '../../base/role.ts';
+import type { RoleConfig } from '../../roles/config-contract.ts';
 import { BUILT_IN_CONFIG } from '../contract.ts';
 import type { NodeFacts } from './environment.ts';
 

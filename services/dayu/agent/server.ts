@@ -1,6 +1,6 @@
 /** Dayu's agent. It runs in the same process as Tubo and starts before it, but joins the cluster separately, and provides the service `dayu-agent` for users. */
 import { createLogger, type Logger } from '../../base/log.ts';
-import type { RoleConfig } from '../../base/role.ts';
+import type { RoleConfig } from '../../roles/config-contract.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import { SERVICES_PATH } from '../../nuwa/contract.ts';

@@ -2,7 +2,7 @@ import { systemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import type { Loop } from '../../base/loop.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import { followService } from '../../nuwa/client.ts';

@@ -4,7 +4,7 @@ import { systemClock } from '../../base/clock.ts';
 import { messageOf, unless } from '../../base/errors.ts';
 import { createLogger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
-import type { StartRole } from '../../base/role.ts';
+import type { StartRole } from '../../roles/config-contract.ts';
 import { childrenOf } from '../../dayu/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';

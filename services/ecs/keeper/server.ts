@@ -5,7 +5,7 @@ import { messageOf } from '../../base/errors.ts';
 import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
-import type { RoleConfig, RunningRole } from '../../base/role.ts';
+import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
 import type { Followed } from '../../nuwa/contract.ts';
 import { createPangu } from '../../pangu/client.ts';

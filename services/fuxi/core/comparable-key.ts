@@ -9,8 +9,8 @@
  *
  * A number is what `sort -n` takes for one: after spaces, a minus sign, digits and a point. It can have any length. Anything else counts as 0.
  */
-import { copyBytes } from './bytes.ts';
-import { allocate, copied } from './memory.ts';
+import { copyBytes } from '../../datasets/core/bytes.ts';
+import { allocate, copied } from '../../datasets/core/memory.ts';
 import type { SortKey, SortOrder } from './sort-options.ts';
 
 const [TAB, SPACE, MINUS, POINT, ZERO, NINE] = [0x09, 0x20, 0x2d, 0x2e, 0x30, 0x39];

@@ -1,7 +1,7 @@
 /** The operator `copy` copies whole files to a directory, under the names that they have below their source. */
 import type { CopyProgram } from '../contract.ts';
 import type { Job, Task } from './document.ts';
-import { isShared } from './shared-path.ts';
+import { isShared } from '../../datasets/core/shared-path.ts';
 
 type Refuse = (path: string, message: string) => void;
 

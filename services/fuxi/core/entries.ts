@@ -1,7 +1,7 @@
 /** Cursors over the records that a map program emitted and that are still in memory, one partition at a time. */
-import { DECIMAL_BYTES_MAX, writeDecimal } from './bytes.ts';
-import { type Cursor, Position } from './cursor.ts';
-import { allocate } from './memory.ts';
+import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
+import { type Cursor, Position } from '../../datasets/core/cursor.ts';
+import { allocate } from '../../datasets/core/memory.ts';
 import type { SortBuffer } from './sort-buffer.ts';
 import type { KeyOrder } from './sort-keys.ts';
 import type { SumTable } from './sum-table.ts';

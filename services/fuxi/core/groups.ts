@@ -2,9 +2,9 @@
  * Groups the records of a sorted sequence by key. Records are read on demand, so a group may be larger than memory. Values that the program
  * did not read are skipped when it asks for the next key.
  */
-import { equalBytes, parseDecimal } from './bytes.ts';
-import type { Cursor } from './cursor.ts';
-import { NO_BYTES } from './memory.ts';
+import { equalBytes, parseDecimal } from '../../datasets/core/bytes.ts';
+import type { Cursor } from '../../datasets/core/cursor.ts';
+import { NO_BYTES } from '../../datasets/core/memory.ts';
 
 export class Groups {
   key: Uint8Array = NO_BYTES;

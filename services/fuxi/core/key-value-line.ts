@@ -4,9 +4,9 @@
  *
  * A `one-to-one` pipe does not group by key, so its lines are *verbatim*: a tab is added only before a value, and a key may contain tabs.
  */
-import { copyBytes, countNewlines } from './bytes.ts';
+import { copyBytes, countNewlines } from '../../datasets/core/bytes.ts';
 import type { Groups } from './groups.ts';
-import { allocate } from './memory.ts';
+import { allocate } from '../../datasets/core/memory.ts';
 
 const TAB = 0x09;
 const NEWLINE = 0x0a;

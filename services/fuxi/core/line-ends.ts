@@ -1,6 +1,6 @@
 /** Turns `\r\n` at the end of lines into `\n`, because programs do not expect a `\r` in the last column. Any other `\r` stays. */
-import { copyBytes } from './bytes.ts';
-import { allocate } from './memory.ts';
+import { copyBytes } from '../../datasets/core/bytes.ts';
+import { allocate } from '../../datasets/core/memory.ts';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;

@@ -5,8 +5,8 @@
  * cursor moves on, only the matches on its path to the root are repeated. The first six bytes of each cursor's key are cached as one number, so that most
  * matches are a single comparison. Equal keys come in the order of the cursors.
  */
-import { compareBytes } from './bytes.ts';
-import { type Cursor, Position } from './cursor.ts';
+import { compareBytes } from '../../datasets/core/bytes.ts';
+import { type Cursor, Position } from '../../datasets/core/cursor.ts';
 
 export function mergeCursors(cursors: readonly Cursor[]): Cursor {
   return cursors.length === 1 ? cursors[0]! : new MergeCursor(cursors);

@@ -9,7 +9,7 @@
  * A view stays valid as long as it is referenced. Lines come without their `\n` or `\r\n`; the last line of a file may lack it.
  */
 import type { RecordFormat } from '../contract.ts';
-import { allocate, NO_BYTES } from './memory.ts';
+import { allocate, NO_BYTES } from '../../datasets/core/memory.ts';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;

@@ -3,8 +3,8 @@
  * per byte, least significant first), followed by the key and the value. These may contain any bytes.
  */
 import { FuxiError } from '../contract.ts';
-import { copyBytes } from './bytes.ts';
-import { Position } from './cursor.ts';
+import { copyBytes } from '../../datasets/core/bytes.ts';
+import { Position } from '../../datasets/core/cursor.ts';
 
 const VARINT_BYTES_MAX = 5;
 export const RECORD_HEADER_BYTES_MAX = 2 * VARINT_BYTES_MAX;

@@ -6,7 +6,7 @@
  *     samples = (offset of a record: u64, length: u8, first bytes of its key){n}
  *     footer  = see shuffle-footer.ts; the entries are the samples
  */
-import { compareBytes, viewOf } from './bytes.ts';
+import { compareBytes, viewOf } from '../../datasets/core/bytes.ts';
 import { RunCursor } from './run.ts';
 import { corrupt, FOOTER_BYTES, readFooter, readU64, writeFooter, writeU64 } from './shuffle-footer.ts';
 

@@ -9,9 +9,9 @@
  * To get one partition, a reader reads the end of the file (the footer, and usually the whole index) and then one range.
  * There is no checksum: Pangu has its own, and spills are deleted when the process that wrote them ends.
  */
-import { viewOf } from './bytes.ts';
-import type { Cursor } from './cursor.ts';
-import { allocate, borrow, giveBack } from './memory.ts';
+import { viewOf } from '../../datasets/core/bytes.ts';
+import type { Cursor } from '../../datasets/core/cursor.ts';
+import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
 import { RECORD_HEADER_BYTES_MAX, writeRecord } from './run.ts';
 import type { Sampler } from './sampled-file.ts';
 import { corrupt, FOOTER_BYTES, readFooter, readU64, writeFooter, writeU64 } from './shuffle-footer.ts';

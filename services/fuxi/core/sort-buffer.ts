@@ -2,8 +2,8 @@
  * Collects records for sorting: keys and values are stored one after the other in one buffer, and their positions in parallel arrays.
  * Invariant: `bytes <= bytesMax`, unless there is only one record.
  */
-import { copyBytes } from './bytes.ts';
-import { allocate, copied, grown } from './memory.ts';
+import { copyBytes } from '../../datasets/core/bytes.ts';
+import { allocate, copied, grown } from '../../datasets/core/memory.ts';
 import { partitionOf } from './partition.ts';
 import { type KeyOrder, sortKeys } from './sort-keys.ts';
 

@@ -9,7 +9,7 @@
  * zero bytes. The position in the list keeps equal keys in their original order.
  */
 import { assertInvariant } from '../../base/assert.ts';
-import { compareBytes } from './bytes.ts';
+import { compareBytes } from '../../datasets/core/bytes.ts';
 
 /** The keys of all entries, stored in one buffer. */
 export interface Keys {

@@ -2,7 +2,7 @@
  * Splits decide which bytes of which files each instance reads. A file is cut into ranges of about one chunk, so that a range can be
  * read from a local disk. Small files share an instance up to that length, and up to a number of files. If the number of instances is fixed, the
  * ranges are distributed in file order so that each instance gets about the same number of bytes.
- * Splits ignore record boundaries; the reader handles records that span two ranges (see records.ts).
+ * Splits ignore record boundaries; the reader handles records that span two ranges (see services/datasets/core/records.ts).
  */
 import type { SplitsFile } from '../contract.ts';
 

@@ -12,8 +12,8 @@
  * Invariants: at most three quarters of the slots are used; `bytes <= bytesMax`, unless there is only one record;
  * sums are exact as long as they are safe integers, which is checked when they are read.
  */
-import { copyBytes, equalBytes } from './bytes.ts';
-import { allocate, copied } from './memory.ts';
+import { copyBytes, equalBytes } from '../../datasets/core/bytes.ts';
+import { allocate, copied } from '../../datasets/core/memory.ts';
 import { hashBytes } from './partition.ts';
 import { type KeyOrder, sortKeys } from './sort-keys.ts';
 

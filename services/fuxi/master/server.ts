@@ -3,7 +3,7 @@ import { messageOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { KuafuError } from '../../kuafu/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';

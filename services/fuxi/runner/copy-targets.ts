@@ -5,9 +5,9 @@ import { basename, dirname } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { bytesOfName } from '../core/file-names.ts';
-import { partsOf, type SharedFiles } from '../files/shared-files.ts';
-import { type FoundFile, versionOf } from '../files-contract.ts';
+import { bytesOfName } from '../../datasets/core/file-names.ts';
+import { partsOf, type SharedFiles } from '../../datasets/files/shared-files.ts';
+import { type FoundFile, versionOf } from '../../datasets/files-contract.ts';
 
 type Bytes = AsyncIterable<Uint8Array>;
 

@@ -5,7 +5,7 @@
  * only checks its lease and calls the shared ones below: V8 inlines those into the program's loop, which makes a word count a third faster.
  */
 import { FuxiError } from '../contract.ts';
-import { NO_BYTES } from '../core/memory.ts';
+import { NO_BYTES } from '../../datasets/core/memory.ts';
 import type { Bytes, Emit, Value } from '../sdk.d.ts';
 import type { AttemptOutput } from './output.ts';
 

@@ -4,9 +4,9 @@
  */
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { attemptPath, type ShuffleSource, type TaskInput } from '../contract.ts';
-import type { Cursor } from '../core/cursor.ts';
+import type { Cursor } from '../../datasets/core/cursor.ts';
 import { chooseBounds, type KeyRange, rangeOf } from '../core/key-ranges.ts';
-import { allocate, borrow, giveBack } from '../core/memory.ts';
+import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
 import { mergeCursors } from '../core/merge.ts';
 import { RunCursor } from '../core/run.ts';
 import { thinned } from '../core/sampled-file.ts';

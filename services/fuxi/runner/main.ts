@@ -10,7 +10,7 @@
 import { join } from 'node:path';
 import { setProcessTrace } from '../../base/trace.ts';
 import type { InputFormat } from '../contract.ts';
-import type { ObjectFiles } from '../files/object-files.ts';
+import type { ObjectFiles } from '../../datasets/files/object-files.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
 import { assertNoLateEmit } from './emit.ts';
@@ -19,7 +19,7 @@ import { GivenFiles } from './given-files.ts';
 import { guardGroup, killOwnGroup } from './guard.ts';
 import { NeedsNewRunner, RunnerHistory } from './history.ts';
 import type { RunnerIdentity } from './identity.ts';
-import type { FileInput, Storage } from './input-files.ts';
+import type { FileInput, Storage } from '../../datasets/files/input-files.ts';
 import {
   type AttemptIdentity,
   type AttemptOrder,
@@ -153,7 +153,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
     const [{ joinCluster }, { createPangu }] = await Promise.all([import('../../nuwa/client.ts'), import('../../pangu/client.ts')]);
     if (tls) await speakTls(tls);
     const { kuafu } = await joinCluster({ cluster, nuwa, creator: `runner on ${node}`, identity });
-    const objects = async (): Promise<ObjectFiles> => (await import('../files/object-files.ts')).connectObjects(kuafu, cluster);
+    const objects = async (): Promise<ObjectFiles> => (await import('../../datasets/files/object-files.ts')).connectObjects(kuafu, cluster);
     return { pangu: createPangu({ cluster, kuafu, node }), objects };
   };
   const inputs = new Map<string, Promise<FileInput>>();
@@ -170,7 +170,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
     pangu: async () => (await storage()).pangu,
     fileInput(format: InputFormat) {
       const key = JSON.stringify(format);
-      const open = async () => new (await import('./input-files.ts')).FileInput(await storage(), sharedDirectories, format);
+      const open = async () => new (await import('../../datasets/files/input-files.ts')).FileInput(await storage(), sharedDirectories, format);
       let input = inputs.get(key);
       if (!input) inputs.set(key, (input = open()));
       return input;

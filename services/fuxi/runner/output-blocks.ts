@@ -1,7 +1,7 @@
 /** Output that is written in the order of its records. Records are collected in blocks. Full blocks wait in a queue until `drain` writes them. */
 import type { PanguFile } from '../../pangu/contract.ts';
-import { DECIMAL_BYTES_MAX, writeDecimal } from '../core/bytes.ts';
-import { allocate } from '../core/memory.ts';
+import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
+import { allocate } from '../../datasets/core/memory.ts';
 import { type AttemptOutput, type OutputCounts, writing } from './output.ts';
 
 const BLOCK_BYTES = 1 << 20;

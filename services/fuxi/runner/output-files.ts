@@ -1,5 +1,5 @@
 /** A task's published output: `key\tvalue\n` for each record of a module, or the unchanged bytes of a command. */
-import { copyBytes, countNewlines } from '../core/bytes.ts';
+import { copyBytes, countNewlines } from '../../datasets/core/bytes.ts';
 import { BlockOutput } from './output-blocks.ts';
 
 const TAB = 0x09;

@@ -1,5 +1,5 @@
-import { DECIMAL_BYTES_MAX, writeDecimal } from '../core/bytes.ts';
-import { allocate } from '../core/memory.ts';
+import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
+import { allocate } from '../../datasets/core/memory.ts';
 import type { AttemptOutput, OutputCounts } from './output.ts';
 
 /** The output of a task that has none. Records are counted and dropped. */

@@ -4,12 +4,12 @@
  */
 import type { PanguFile } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
-import { DECIMAL_BYTES_MAX, parseDecimal, writeDecimal } from '../core/bytes.ts';
+import { DECIMAL_BYTES_MAX, parseDecimal, writeDecimal } from '../../datasets/core/bytes.ts';
 import { type Combine, combineCursor } from '../core/combine.ts';
-import type { Cursor } from '../core/cursor.ts';
+import type { Cursor } from '../../datasets/core/cursor.ts';
 import { bufferedRecords, summedRecords } from '../core/entries.ts';
 import type { Groups } from '../core/groups.ts';
-import { allocate, borrow, giveBack } from '../core/memory.ts';
+import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
 import { mergeCursors } from '../core/merge.ts';
 import { Sampler } from '../core/sampled-file.ts';
 import { encodeShuffle, type Run } from '../core/shuffle-file.ts';

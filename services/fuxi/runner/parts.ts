@@ -1,9 +1,9 @@
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { InputFormat } from '../contract.ts';
 import type { Combine } from '../core/combine.ts';
-import type { Cursor } from '../core/cursor.ts';
+import type { Cursor } from '../../datasets/core/cursor.ts';
 import type { RunnerHistory } from './history.ts';
-import type { FileInput, Piece } from './input-files.ts';
+import type { FileInput, Piece } from '../../datasets/files/input-files.ts';
 import type { LoadedProgram } from './load-module.ts';
 import type { RunnerFence } from './messages.ts';
 import type { AttemptOutput } from './output.ts';

@@ -5,15 +5,15 @@
 import { createHash } from 'node:crypto';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { attemptPath, type CopyProgram, FuxiError, taskDirectory } from '../contract.ts';
-import { NO_BYTES } from '../core/memory.ts';
-import { isShared } from '../core/shared-path.ts';
-import { SharedFiles } from '../files/shared-files.ts';
-import type { FoundFile } from '../files-contract.ts';
+import { NO_BYTES } from '../../datasets/core/memory.ts';
+import { isShared } from '../../datasets/core/shared-path.ts';
+import { SharedFiles } from '../../datasets/files/shared-files.ts';
+import type { FoundFile } from '../../datasets/files-contract.ts';
 import { type CopyTarget, panguTarget, sharedTarget } from './copy-targets.ts';
 import { inputFailure, storageFailure } from './failures.ts';
 import type { AttemptOrder } from './messages.ts';
 import type { PreparedProgram, RunnerServices } from './parts.ts';
-import { readSplits } from './read-splits.ts';
+import { readSplits } from '../../datasets/files/read-splits.ts';
 
 type Bytes = AsyncIterable<Uint8Array>;
 

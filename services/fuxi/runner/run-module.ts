@@ -4,15 +4,15 @@
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { textOfBytes } from '../../tables/client.ts';
+import { textOfBytes } from '../../datasets/client.ts';
 import { FuxiError, type RecordFormat } from '../contract.ts';
-import type { Cursor } from '../core/cursor.ts';
+import type { Cursor } from '../../datasets/core/cursor.ts';
 import { Groups } from '../core/groups.ts';
 import { createCutter } from '../core/record-cutter.ts';
 import type { InputRecord, MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { emitTo } from './emit.ts';
 import { GroupValues, view } from './group-values.ts';
-import type { Piece } from './input-files.ts';
+import type { Piece } from '../../datasets/files/input-files.ts';
 import type { AttemptOutput } from './output.ts';
 import type { InputCounts } from './parts.ts';
 import { type WholeFile, wholeFiles } from './whole-files.ts';

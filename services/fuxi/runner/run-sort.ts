@@ -4,13 +4,13 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FuxiError, type RecordFormat, type SortProgram } from '../contract.ts';
-import { equalBytes } from '../core/bytes.ts';
+import { equalBytes } from '../../datasets/core/bytes.ts';
 import { KeyMaker, prefixLength } from '../core/comparable-key.ts';
-import type { Cursor } from '../core/cursor.ts';
+import type { Cursor } from '../../datasets/core/cursor.ts';
 import type { Groups } from '../core/groups.ts';
-import { NO_BYTES } from '../core/memory.ts';
+import { NO_BYTES } from '../../datasets/core/memory.ts';
 import { createCutter, type RecordCutter } from '../core/record-cutter.ts';
-import type { Piece } from './input-files.ts';
+import type { Piece } from '../../datasets/files/input-files.ts';
 import type { AttemptOutput } from './output.ts';
 import { FilesOutput } from './output-files.ts';
 import type { InputCounts, OpenInput, PreparedProgram } from './parts.ts';

@@ -5,7 +5,7 @@ import { hasCode } from '../../base/errors.ts';
 import { FuxiError, type RecordFormat, type SideInputs } from '../contract.ts';
 import { bytesOf, piecesForCommand } from './command-lines.ts';
 import { storageFailure } from './failures.ts';
-import type { Piece } from './input-files.ts';
+import type { Piece } from '../../datasets/files/input-files.ts';
 import type { RunnerServices } from './parts.ts';
 
 export async function storeSideInputs(sideInputs: SideInputs, services: RunnerServices): Promise<void> {

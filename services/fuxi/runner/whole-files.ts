@@ -1,4 +1,4 @@
-import type { Piece } from './input-files.ts';
+import type { Piece } from '../../datasets/files/input-files.ts';
 
 export interface WholeFile {
   /** The path of the file, as the job names it. */

@@ -2,16 +2,16 @@ import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
-import { planTable, type TableFile } from '../../tables/client.ts';
+import { planTable, type TableFile } from '../../datasets/client.ts';
 import { FuxiError } from '../contract.ts';
-import { compressionOf } from '../core/compression.ts';
-import { FileInput, type Storage } from '../runner/input-files.ts';
+import { compressionOf } from '../../datasets/core/compression.ts';
+import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
 import type { SqlPlanner, TableInput } from '../sql-contract.ts';
 import { sqlProblems } from './check-job.ts';
-import { type Database, openDatabase } from './database.ts';
-import { explained } from './own-files.ts';
-import { planParquet } from './plan-parquet.ts';
-import { queryFacts } from './query-facts.ts';
+import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
+import { explained } from '../../datasets/duckdb/own-files.ts';
+import { planParquet } from '../../datasets/parquet/plan-parquet.ts';
+import { queryFacts } from '../../datasets/duckdb/query-facts.ts';
 
 /** Enough for a DuckDB that only parses queries. */
 const MEMORY_MIB = 64;

@@ -10,10 +10,10 @@ import type { QueryStage, StageRead } from '../query-contract.ts';
 import { findPartitions, readWhole } from '../runner/find-run.ts';
 import { listSources, withFile } from '../runner/input-shuffle.ts';
 import { readSources } from '../runner/read-sources.ts';
-import { quotedName } from './database.ts';
+import { quotedName } from '../../datasets/duckdb/database.ts';
 import type { StageRun } from './run-stage.ts';
-import type { StoredFile } from './store-input.ts';
-import { emptyColumn, listOf } from './stored-files.ts';
+import type { StoredFile } from '../../datasets/duckdb/store-input.ts';
+import { emptyColumn, listOf } from '../../datasets/duckdb/stored-files.ts';
 
 type ReadStage = Extract<StageRead, { stage: string }>;
 

@@ -18,7 +18,7 @@ import type { AttemptOrder } from '../runner/messages.ts';
 import { type OutputCounts, openAttemptFile } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
 import type { InputCounts, RunnerServices } from '../runner/parts.ts';
-import { MEMORY_SHARE, openDatabase } from './database.ts';
+import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
 import { deliverResult } from './deliver-result.ts';
 import { sendPartitions, storePartitions, writeSettings } from './send-rows.ts';
 import { makeStageTables } from './stage-tables.ts';

@@ -5,11 +5,11 @@
 import { open } from 'node:fs/promises';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { PanguFile } from '../../pangu/contract.ts';
-import { allocate } from '../core/memory.ts';
+import { allocate } from '../../datasets/core/memory.ts';
 import { encodeTail, type Run } from '../core/shuffle-file.ts';
 import type { QueryStage } from '../query-contract.ts';
 import { type OutputCounts, writing } from '../runner/output.ts';
-import { quoted, quotedName } from './database.ts';
+import { quoted, quotedName } from '../../datasets/duckdb/database.ts';
 import { runQuery } from './deliver-result.ts';
 import { partitionsOf } from './receive-rows.ts';
 

@@ -18,8 +18,8 @@ import {
   taskDirectory,
 } from '../contract.ts';
 import { inputFilesOf, narrowest } from '../core/attempt-inputs.ts';
-import { isObject, parseObjectPath } from '../core/object-path.ts';
-import { isShared } from '../core/shared-path.ts';
+import { isObject, parseObjectPath } from '../../datasets/core/object-path.ts';
+import { isShared } from '../../datasets/core/shared-path.ts';
 import { filesOfStage } from '../core/stage-part.ts';
 import type { QueryPlan } from '../query-contract.ts';
 import type { AttemptIdentity } from '../runner/messages.ts';

@@ -1,13 +1,13 @@
 /**
  * Tubo, the agent of one node. It runs batches in containers, registers the node's resources in Nuwa, and answers requests for attempts and their logs.
- * infra/tubo.ts connects it to the workflow engine.
+ * infra/roles/tubo.ts connects it to the workflow engine.
  */
 import { chmod, mkdir } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createLogger, type Logger } from '../../base/log.ts';
-import type { RoleConfig } from '../../base/role.ts';
+import type { RoleConfig } from '../../roles/config-contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import type { Registration } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';

@@ -3,7 +3,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { followService, joinCluster } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { byHost, type RemoteProxy } from '../core/proxy-route.ts';

@@ -1,7 +1,7 @@
 /** Finds the files that a path in a statement means: one file, all files below a directory, or those that match a pattern. */
 import { hasCode } from '../../base/errors.ts';
 import { findFiles as findIn, findObjects, hiddenFor, isShared, SharedFiles } from '../../fuxi/client.ts';
-import { versionOf } from '../../fuxi/files-contract.ts';
+import { versionOf } from '../../datasets/files-contract.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import type { ossFilesService } from '../../oss/files-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';

@@ -1,7 +1,7 @@
 /** Files in partitions: those of tables, and those in directories such as `year=2026`. A query leaves out partitions by its conditions, before it fetches anything. */
 import type { KnownRanges, Partitions } from '../../fuxi/client.ts';
-import { pathValue } from '../../tables/client.ts';
-import type { TableReading } from '../../tables/contract.ts';
+import { pathValue } from '../../datasets/client.ts';
+import type { TableReading } from '../../datasets/contract.ts';
 import { keyOf } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import type { Source } from './open-source.ts';

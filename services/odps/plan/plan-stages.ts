@@ -8,7 +8,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
 import { type Planner, quoted, quotedName } from '../../fuxi/client.ts';
 import type { StageRead } from '../../fuxi/query-contract.ts';
-import type { TableColumn } from '../../tables/contract.ts';
+import type { TableColumn } from '../../datasets/contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import { type SplitQuery, splitPlan, wholeQuery } from './split-plan.ts';
 

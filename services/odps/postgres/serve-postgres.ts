@@ -4,7 +4,7 @@ import { createServer, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
-import type { RoleConfig } from '../../base/role.ts';
+import type { RoleConfig } from '../../roles/config-contract.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
 import type { SqlEngine } from '../session-contract.ts';
 import { authenticate, type FindUser } from './authenticate.ts';

@@ -52,7 +52,7 @@ export async function* jsonRecords(text: Blocks): AsyncGenerator<FileRecord> {
 
 /** Errors: UnreadableFile. */
 export async function* csvRecords(text: Blocks, table: Definition, { delimiter, header }: ImportSource): AsyncGenerator<FileRecord> {
-  const { CSV_START_BYTES, CsvRows, csvStart, rowProblem } = await import('../../tables/client.ts');
+  const { CSV_START_BYTES, CsvRows, csvStart, rowProblem } = await import('../../datasets/client.ts');
   const { start, all } = await peek(text, MIB);
   const named = new Set(keyNames(table).map((name) => name.toLowerCase()));
   const lookAt = (bytes: number) => csvStart(start.subarray(0, bytes), start.length < bytes, named, { delimiter });

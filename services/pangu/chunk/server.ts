@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import type { CallContext, KuafuClient, ServiceClient } from '../../kuafu/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import { runRole } from '../../roles/client.ts';

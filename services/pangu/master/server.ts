@@ -1,7 +1,7 @@
 import { systemClock } from '../../base/clock.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../base/role.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import { connectNuwa } from '../../nuwa/client.ts';
 import { runRole } from '../../roles/client.ts';

@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts';
 import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
 import { reachableHost } from '../../base/reachable-host.ts';
-import type { RoleConfig, RunningRole } from '../../base/role.ts';
+import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { KILL_AFTER_HEADER } from '../../dayu/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import { RdsError } from '../contract.ts';

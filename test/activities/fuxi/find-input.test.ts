@@ -5,7 +5,7 @@ import { MockActivityEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findInput, type PlannedFile, versionsOf } from '../../../activities/fuxi/find-input.ts';
 import type { FuxiServices } from '../../../activities/fuxi/services.ts';
-import { SharedFiles } from '../../../services/fuxi/files/shared-files.ts';
+import { SharedFiles } from '../../../services/datasets/files/shared-files.ts';
 
 const OBJECTS = ['logs_$folder$', 'logs/', 'logs/_SUCCESS', 'logs/day=1/part-0'];
 const ossFiles = { list: async () => ({ objects: OBJECTS.map((key) => ({ key, size: key.endsWith('0') ? 3 : 0, version: '1' })) }) };

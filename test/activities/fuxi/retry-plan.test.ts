@@ -11,8 +11,8 @@ import { attemptPath, type SplitsFile, taskDirectory } from '../../../services/f
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import type { PlannedJob } from '../../../services/fuxi/core/planned-job.ts';
 import { noProgress } from '../../../services/fuxi/core/progress.ts';
-import { SharedFiles } from '../../../services/fuxi/files/shared-files.ts';
-import { FileInput } from '../../../services/fuxi/runner/input-files.ts';
+import { SharedFiles } from '../../../services/datasets/files/shared-files.ts';
+import { FileInput } from '../../../services/datasets/files/input-files.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
 
 let cluster: PanguCluster;

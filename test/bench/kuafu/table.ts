@@ -1,4 +1,4 @@
-import { renderTable } from '../../../infra/cli/ui/table.ts';
+import { renderTable } from '../../../infra/terminal/table.ts';
 import type { Row } from '../main.ts';
 import type { Line } from '../nuwa/rounds.ts';
 

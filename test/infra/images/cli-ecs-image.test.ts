@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { registerImages } from '../../../infra/cli/commands/ecs-image.ts';
+import { registerImages } from '../../../infra/cli/ecs/ecs-image.ts';
 import { bareExt4 } from '../../services/ecs/disk-layout-samples.ts';
 import { openStage, runVerbs, type Stage } from '../cli-stage.ts';
 

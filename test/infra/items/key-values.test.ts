@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { keyCondition, keyOf } from '../../../infra/cli/ui/items/key-values.ts';
+import { keyCondition, keyOf } from '../../../infra/cli/ots/key-values.ts';
 
 const KEYS = { partition: [{ name: 'size) OR (x', type: 'S' }], sort: [{ name: 'at', type: 'N' }] } as const;
 

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ROLE_NAMES } from '../../../infra/roles.ts';
+import { ROLE_NAMES } from '../../../infra/roles/all.ts';
 import { grantsOfAll, roleGrants } from '../../../infra/security/role-grants.ts';
 import { ensureRoleKeys, processesOf } from '../../../infra/security/role-keys.ts';
 import { covers, readKeyFile, readTrustFile } from '../../../services/zhongkui/client.ts';

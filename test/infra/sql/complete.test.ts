@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { namesFor, typedIn } from '../../../infra/cli/ui/sql/complete.ts';
-import { type PathServices, pathsFor } from '../../../infra/cli/ui/sql/paths.ts';
+import { namesFor, typedIn } from '../../../infra/cli/odps/complete.ts';
+import { type PathServices, pathsFor } from '../../../infra/cli/odps/paths.ts';
 
 const TABLES = [
   { name: 'cities', columns: ['city', 'net price'] },

@@ -2,9 +2,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fileNames } from '../../../infra/cli/ui/sql/file-names.ts';
-import { LocalFiles } from '../../../infra/cli/ui/sql/local-files.ts';
-import type { Odps } from '../../../infra/cli/ui/sql/print-answer.ts';
+import { fileNames } from '../../../infra/cli/odps/file-names.ts';
+import { LocalFiles } from '../../../infra/cli/odps/local-files.ts';
+import type { Odps } from '../../../infra/cli/odps/print-answer.ts';
 
 test.each([
   ["select 'x.csv' from 'a.csv' a, 'b.csv' where c in ('d.csv')", ['a.csv', 'b.csv']],

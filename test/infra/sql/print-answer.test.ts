@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { LocalFiles } from '../../../infra/cli/ui/sql/local-files.ts';
-import { type Odps, printAnswer } from '../../../infra/cli/ui/sql/print-answer.ts';
+import { LocalFiles } from '../../../infra/cli/odps/local-files.ts';
+import { type Odps, printAnswer } from '../../../infra/cli/odps/print-answer.ts';
 import type { StageProgress } from '../../../services/odps/contract.ts';
 
 afterEach(() => vi.restoreAllMocks());

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { FittingTable } from '../../../infra/cli/ui/sql/fitting-table.ts';
-import { History, oneLine } from '../../../infra/cli/ui/sql/history.ts';
-import { sqlShell } from '../../../infra/cli/ui/sql/shell.ts';
+import { FittingTable } from '../../../infra/cli/odps/fitting-table.ts';
+import { History, oneLine } from '../../../infra/cli/odps/history.ts';
+import { sqlShell } from '../../../infra/cli/odps/shell.ts';
 import { eventually } from '../../helpers/eventually.ts';
 
 /** A terminal that is typed on by a test. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { withPlace } from '../../../infra/cli/ui/sql/print-answer.ts';
-import { splitSql } from '../../../infra/cli/ui/sql/split-sql.ts';
+import { withPlace } from '../../../infra/cli/odps/print-answer.ts';
+import { splitSql } from '../../../infra/cli/odps/split-sql.ts';
 import { SqlError } from '../../../services/odps/contract.ts';
 
 test.each([

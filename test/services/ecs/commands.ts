@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { type MachineStatus, statusOf } from '../../../infra/cli/ui/ecs/status.ts';
+import { type MachineStatus, statusOf } from '../../../infra/cli/ecs/status.ts';
 import { Keepers, Machines } from '../../../services/ecs/client.ts';
 import type { KeeperStatus } from '../../../services/ecs/keeper-contract.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';

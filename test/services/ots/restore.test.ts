@@ -6,7 +6,7 @@ import { paginateScan, type RestoreTableToPointInTimeInput } from '@aws-sdk/clie
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { writeArchiveSettings } from '../../../infra/backup/archive/settings.ts';
 import { migrateDatabase } from '../../../infra/database.ts';
-import { otsMachine } from '../../../infra/ots.ts';
+import { otsMachine } from '../../../infra/roles/ots.ts';
 import { publicDirectory } from '../../../infra/setup/postgres.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { sendSignal } from '../../../services/base/process.ts';

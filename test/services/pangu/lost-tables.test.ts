@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { migrateDatabase } from '../../../infra/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { processRegistry } from '../../../services/base/metrics.ts';
-import type { RunningRole } from '../../../services/base/role.ts';
+import type { RunningRole } from '../../../services/roles/config-contract.ts';
 import { fsck } from '../../../services/pangu/client.ts';
 import { startMaster } from '../../../services/pangu/master/server.ts';
 import { masterService } from '../../../services/pangu/master-contract.ts';

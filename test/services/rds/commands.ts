@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { DatabaseStatus } from '../../../infra/cli/ui/rds/status.ts';
+import type { DatabaseStatus } from '../../../infra/cli/rds/status.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { feitian } from '../../infra/feitian.ts';
 

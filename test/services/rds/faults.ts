@@ -1,6 +1,6 @@
 /** A database of three instances on three machines, with writers, and everything that can happen to it. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { DatabaseStatus } from '../../../infra/cli/ui/rds/status.ts';
+import type { DatabaseStatus } from '../../../infra/cli/rds/status.ts';
 import { databasePrograms } from '../../../infra/setup/database-programs.ts';
 import { sendSignal } from '../../../services/base/process.ts';
 import { MACHINES, Machines, type Part, until } from './machines.ts';

@@ -9,7 +9,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type DatabaseStatus, statusOf } from '../../../infra/cli/ui/rds/status.ts';
+import { type DatabaseStatus, statusOf } from '../../../infra/cli/rds/status.ts';
 import { readClusterInfo } from '../../../infra/cluster/cluster-file.ts';
 import { freePort } from '../../../infra/cluster/ports.ts';
 import { temporalCommand } from '../../../infra/cluster/temporal.ts';

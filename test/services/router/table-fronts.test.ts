@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { routerForTables } from '../../../infra/cli/commands/cluster-file.ts';
+import { routerForTables } from '../../../infra/cli/cluster/cluster-file.ts';
 import { clientAddresses } from '../../../infra/cluster/registered-processes.ts';
 import { silentLogger } from '../../../services/base/log.ts';
-import type { RoleConfig } from '../../../services/base/role.ts';
+import type { RoleConfig } from '../../../services/roles/config-contract.ts';
 import { frontIn } from '../../../services/router/core/table-fronts.ts';
 import { routeServices } from '../../../services/router/server.ts';
 import { ask, sendRaw } from './ask.ts';

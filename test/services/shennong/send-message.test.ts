@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { parseNotify } from '../../../infra/cli/ui/notify.ts';
+import { parseNotify } from '../../../infra/cli/shennong/notify.ts';
 import { withoutLogin } from '../../../infra/prometheus/notify.ts';
 import { shownTarget, testMessage } from '../../../services/shennong/core/job-message.ts';
 import { sendMessage } from '../../../services/shennong/send-message.ts';

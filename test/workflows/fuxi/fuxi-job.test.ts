@@ -7,7 +7,7 @@ import { silentLogger } from '../../../services/base/log.ts';
 import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../../services/fuxi/contract.ts';
 import type { FilesInput } from '../../../services/fuxi/core/document.ts';
 import { noProgress } from '../../../services/fuxi/core/progress.ts';
-import { unlikeSamples } from '../../../services/fuxi/core/unlike-samples.ts';
+import { unlikeSamples } from '../../../services/datasets/core/unlike-samples.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 

@@ -2,7 +2,7 @@ import { ApplicationFailure } from '@temporalio/activity';
 import type { WorkflowFailedError, WorkflowHandle } from '@temporalio/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
-import { unlikeSamples } from '../../../services/fuxi/core/unlike-samples.ts';
+import { unlikeSamples } from '../../../services/datasets/core/unlike-samples.ts';
 import { ODPS_QUERY, type PlannedQuery, type QueryProgress } from '../../../services/odps/query-contract.ts';
 import { openStage, play, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 

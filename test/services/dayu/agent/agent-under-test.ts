@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { layoutOf } from '../../../../infra/cluster/layout.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RoleConfig } from '../../../../services/base/role.ts';
+import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 import { type RunningAgent, startDayuAgent } from '../../../../services/dayu/agent/server.ts';
 import { packDirectory, uploadPackage } from '../../../../services/dayu/client.ts';
 import { type Deployment, type Instance, packagePath } from '../../../../services/dayu/contract.ts';

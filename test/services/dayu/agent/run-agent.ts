@@ -1,5 +1,5 @@
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RoleConfig } from '../../../../services/base/role.ts';
+import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 import { startDayuAgent } from '../../../../services/dayu/agent/server.ts';
 import type { Deployment } from '../../../../services/dayu/contract.ts';
 

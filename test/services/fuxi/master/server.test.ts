@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RunningRole } from '../../../../services/base/role.ts';
+import type { RunningRole } from '../../../../services/roles/config-contract.ts';
 import { queryLimit } from '../../../../services/fuxi/client.ts';
 import { FUXI_MASTER_SERVICE, TUBO_SERVICE } from '../../../../services/fuxi/contract.ts';
 import { startFuxiMaster } from '../../../../services/fuxi/master/server.ts';

@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { SharedFiles } from '../../../../services/fuxi/files/shared-files.ts';
-import { versionOf } from '../../../../services/fuxi/files-contract.ts';
+import { SharedFiles } from '../../../../services/datasets/files/shared-files.ts';
+import { versionOf } from '../../../../services/datasets/files-contract.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let data: string;

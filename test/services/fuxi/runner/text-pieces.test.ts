@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import type { Piece } from '../../../../services/fuxi/runner/input-files.ts';
-import { textPieces } from '../../../../services/fuxi/runner/text-pieces.ts';
+import type { Piece } from '../../../../services/datasets/files/input-files.ts';
+import { textPieces } from '../../../../services/datasets/files/text-pieces.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

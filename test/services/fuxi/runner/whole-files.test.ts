@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Piece } from '../../../../services/fuxi/runner/input-files.ts';
+import type { Piece } from '../../../../services/datasets/files/input-files.ts';
 import { wholeFiles } from '../../../../services/fuxi/runner/whole-files.ts';
 
 async function* pieces(): AsyncGenerator<Piece> {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { combineCursor } from '../../../../services/fuxi/core/combine.ts';
-import { type Cursor, Position } from '../../../../services/fuxi/core/cursor.ts';
+import { type Cursor, Position } from '../../../../services/datasets/core/cursor.ts';
 import { Groups } from '../../../../services/fuxi/core/groups.ts';
 import { mergeCursors } from '../../../../services/fuxi/core/merge.ts';
 

@@ -2,11 +2,11 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { hasNeededRows } from '../../../../services/fuxi/core/needed-parts.ts';
-import { type ParquetFooter, type RowGroup, readFooter, readRowGroup } from '../../../../services/fuxi/core/parquet-footer.ts';
-import { type Database, openDatabase } from '../../../../services/fuxi/sql/database.ts';
-import { openPlanner, type Planner } from '../../../../services/fuxi/sql/planner.ts';
-import { readsOf } from '../../../../services/fuxi/sql/query-reads.ts';
+import { hasNeededRows } from '../../../../services/datasets/core/needed-parts.ts';
+import { type ParquetFooter, type RowGroup, readFooter, readRowGroup } from '../../../../services/datasets/core/parquet-footer.ts';
+import { type Database, openDatabase } from '../../../../services/datasets/duckdb/database.ts';
+import { openPlanner, type Planner } from '../../../../services/datasets/duckdb/planner.ts';
+import { readsOf } from '../../../../services/datasets/duckdb/query-reads.ts';
 
 const GROUPS = 6;
 const GROUP_ROWS = 2048;

@@ -2,9 +2,9 @@ import { tmpdir } from 'node:os';
 import { describe, expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import type { SplitsFile } from '../../../../services/fuxi/contract.ts';
-import { openDatabase } from '../../../../services/fuxi/sql/database.ts';
-import { planParquet } from '../../../../services/fuxi/sql/plan-parquet.ts';
-import { readingOf, tableFiles } from '../../tables/table-files.ts';
+import { openDatabase } from '../../../../services/datasets/duckdb/database.ts';
+import { planParquet } from '../../../../services/datasets/parquet/plan-parquet.ts';
+import { readingOf, tableFiles } from '../../datasets/table-files.ts';
 import { files, namedFiles, runSql } from './run-sql.ts';
 
 /** What people write into a column. */

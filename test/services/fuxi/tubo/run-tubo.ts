@@ -1,5 +1,5 @@
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RoleConfig } from '../../../../services/base/role.ts';
+import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 import type { BatchRequest, Program } from '../../../../services/fuxi/contract.ts';
 import { startTubo } from '../../../../services/fuxi/tubo/server.ts';
 

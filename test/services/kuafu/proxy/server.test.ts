@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RunningRole } from '../../../../services/base/role.ts';
+import type { RunningRole } from '../../../../services/roles/config-contract.ts';
 import { createKuafuClient } from '../../../../services/kuafu/client.ts';
 import { meterOf } from '../../../../services/kuafu/meter.ts';
 import { startProxyRole } from '../../../../services/kuafu/proxy/server.ts';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { register } from '../../../../infra/cli/commands/nuwa.ts';
+import { register } from '../../../../infra/cli/nuwa/nuwa.ts';
 import { systemClock } from '../../../../services/base/clock.ts';
 import { nodeFiles } from '../../../../services/nuwa/log/file-system.ts';
 import { nodeHost } from '../../../../services/nuwa/log/host.ts';

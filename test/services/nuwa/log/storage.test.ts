@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { checkFiles } from '../../../../infra/cli/ui/nuwa-check.ts';
+import { checkFiles } from '../../../../infra/cli/nuwa/nuwa-check.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { encodeBatch } from '../../../../services/nuwa/core/member/batch.ts';

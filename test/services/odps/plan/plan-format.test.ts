@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { quoted } from '../../../../services/fuxi/client.ts';
-import { OPTIMIZERS_OFF } from '../../../../services/fuxi/sql/planner.ts';
+import { OPTIMIZERS_OFF } from '../../../../services/datasets/duckdb/planner.ts';
 import { assertKnownPlan } from '../../../../services/odps/plan/known-plan.ts';
 import { parsePlan } from '../../../../services/odps/plan/parse-plan.ts';
 import type { Operator } from '../../../../services/odps/plan/plan-format.ts';

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { DatabaseStatus } from '../../../../infra/cli/ui/rds/status.ts';
+import type { DatabaseStatus } from '../../../../infra/cli/rds/status.ts';
 import { layoutOf } from '../../../../infra/cluster/layout.ts';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import { feitian } from '../../../infra/feitian.ts';

@@ -1,0 +1,51 @@
+/** Saves a snapshot of a running group: downloads it to a temporary file, checks it, and renames it. */
+import { rename, rm } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { hasCode } from '../../services/base/errors.ts';
+import type { KuafuClient } from '../../services/kuafu/contract.ts';
+import { nuwaService } from '../../services/nuwa/contract.ts';
+import { syncDir, writePieces } from '../../services/nuwa/log/files.ts';
+import { checkSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
+import type { BytesBar } from '../terminal/bars.ts';
+
+/** A snapshot of a million nodes takes seconds, or longer on a busy disk. */
+const MAKE_MS_MAX = 10 * 60_000;
+const PIECE_MS_MAX = 60_000;
+/**
+ * A snapshot is deleted one minute after the next one was made, which can interrupt a download. If that happens three times, something else is
+ * wrong.
+ */
+const TRIES = 3;
+
+export interface Backup {
+  index: number;
+  term: number;
+  bytes: number;
+}
+
+/** Saves the current state of the server at `address` into `file`. The file appears only when it is complete and checked. */
+export async function saveSnapshot(kuafu: KuafuClient, address: string, file: string, barOf: (bytes: number) => BytesBar): Promise<Backup> {
+  const server = kuafu.service(nuwaService, address);
+  const unfinished = `${file}.part`;
+  for (let tries = 1; ; tries++) {
+    const found = await server.snapshot({ fresh: true }, { timeoutMs: MAKE_MS_MAX });
+    if (found.index === 0) throw new Error('there is nothing to save: this group is still empty');
+    const bar = barOf(found.bytes);
+    try {
+      await writePieces(unfinished, found.bytes, async (offset, bytes) => {
+        const { attachment } = await server.readSnapshot({ index: found.index, offset, bytes }, { timeoutMs: PIECE_MS_MAX });
+        bar.add(attachment.length);
+        return attachment;
+      });
+      await checkSnapshot(unfinished);
+      await rename(unfinished, file);
+      await syncDir(dirname(resolve(file)));
+      return found;
+    } catch (error) {
+      await rm(unfinished, { force: true });
+      if (!hasCode(error, 'Compacted') || tries === TRIES) throw error;
+    } finally {
+      bar.stop();
+    }
+  }
+}

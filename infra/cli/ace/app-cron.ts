@@ -1,0 +1,80 @@
+import type { Command } from 'commander';
+import { CronError } from '../../../services/base/cron.ts';
+import { shellWords } from '../../../services/base/shell-words.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
+import { existingApp } from './existing-app.ts';
+import { leftOutSecrets } from './left-out-secrets.ts';
+import { createSchedule, removeSchedule, schedulesOf, timesOf } from './schedules.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { renderTable } from '../../terminal/table.ts';
+import { onTemporal, withTemporal } from '../../connect/temporal.ts';
+import { formatTime } from '../../terminal/units.ts';
+import { userName } from '../shared/user-name.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+/** `feitian app cron …`: runs an app's commands on a cron schedule. */
+export function registerCron(app: Command): void {
+  const cron = verb(
+    app,
+    'cron <application> <schedule> <command...>',
+    'run a command of an app at certain times (in UTC), as a job with the files and the variables of the app',
+    'feitian app cron shop "0 3 * * *" -- python3 manage.py clearsessions',
+    'feitian app cron ls',
+  )
+    .enablePositionalOptions()
+    .option('--user <name>', 'user name to record', userName())
+    .answer(async (application: string, schedule: string, command: string[], options: VerbOptions & { user: string }) => {
+      assertTimes(schedule);
+      const app = await inCluster(options.dir, (member) => existingApp(member, application));
+      const beside = `run it beside an instance, from a crontab: feitian dayu exec ${application} -- ${shellWords(command)}`;
+      await withTemporal(options.dir, async (client, cluster) => {
+        if (cluster.requireSubmitter)
+          throw new UsageError(`this cluster requires signed jobs, and a schedule has no key to sign them. Instead, ${beside}`);
+        const document = { cluster: cluster.name, application, command, user: options.user };
+        const { id, next } = await createSchedule(client, schedule, document);
+        const leftOut = leftOutSecrets(app, 'the command runs');
+        if (leftOut !== undefined) process.stderr.write(`feitian: ${leftOut}. If it needs them, ${beside}\n`);
+        if (options.json) return printJson({ id, next });
+        print(id);
+        const times = next.map((time) => time.toISOString().slice(0, 16).replace('T', ' '));
+        process.stderr.write(`feitian: it runs next at ${times.join(', ')} (UTC)\n`);
+      });
+    });
+
+  verb(cron, 'ls [application]', 'list the commands, when they run next, and the job of the last run', 'feitian app cron ls').answer(
+    async (application: string | undefined, options: VerbOptions) => {
+      const schedules = await withTemporal(options.dir, (client) => schedulesOf(client, application));
+      if (options.json) return printJson(schedules);
+      if (schedules.length === 0) return print('there are no commands that run at certain times');
+      const columns = [{ title: 'id' }, { title: 'schedule' }, { title: 'command' }, { title: 'next' }, { title: 'last job' }] as const;
+      const rows = schedules.map(({ id, cron, command, next, paused, last }) => [
+        id,
+        cron,
+        shellWords(command),
+        paused ? 'paused' : next ? formatTime(Date.parse(next)) : '',
+        last ?? '',
+      ]);
+      print(renderTable(columns, rows));
+      for (const { id, cron, differs } of schedules)
+        if (differs)
+          process.stderr.write(`feitian: ${id} runs at other times than cron would with "${cron}": make it anew, and remove this one\n`);
+    },
+  );
+
+  verb(cron, 'remove <id>', 'run a command no longer; a run under way goes on', 'feitian app cron remove cron-shop-1a2b3c').run(
+    onTemporal,
+    async ({ client }, id: string) => {
+      await removeSchedule(client, id);
+      return { id, removed: true };
+    },
+    ({ id }) => `${id} is removed`,
+  );
+}
+
+function assertTimes(schedule: string): void {
+  try {
+    timesOf(schedule);
+  } catch (error) {
+    throw error instanceof CronError ? new UsageError(`"${schedule}" is no schedule: ${error.message}`) : error;
+  }
+}

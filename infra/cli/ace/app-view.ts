@@ -1,0 +1,66 @@
+import { currentVersion } from '../../../services/ace/core/current-version.ts';
+import type { Application, Instance } from '../../../services/dayu/contract.ts';
+import { countInstances } from '../../../services/dayu/core/instances.ts';
+import { colors as pc } from '../../terminal/colors.ts';
+import { renderTable } from '../../terminal/table.ts';
+import { runtimeOf } from './existing-app.ts';
+
+/** Numbers of instances. */
+export interface ProcessStatus {
+  /** How many should run. */
+  wanted: number;
+  healthy: number;
+}
+
+/** The numbers are those of all processes together. */
+export interface AppStatus extends ProcessStatus {
+  app: string;
+  version: string;
+  runtime: string;
+  /** By role: `web`, and the others of the Procfile. */
+  processes: Record<string, ProcessStatus>;
+  address: string;
+}
+
+export function appStatus(application: Application, instances: readonly Instance[], address: string): AppStatus {
+  const { application: app } = application;
+  const version = currentVersion(application);
+  const processes = countInstances(application, instances);
+  const all = Object.values(processes);
+  return {
+    app,
+    version,
+    runtime: runtimeOf(application)!,
+    wanted: sum(all.map(({ wanted }) => wanted)),
+    healthy: sum(all.map(({ healthy }) => healthy)),
+    processes,
+    address,
+  };
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((all, each) => all + each, 0);
+
+export function appTable(apps: readonly AppStatus[]): string {
+  const columns = [
+    { title: 'app' },
+    { title: 'version' },
+    { title: 'runtime' },
+    { title: 'healthy', align: 'right', coloured: true },
+    { title: 'address' },
+  ] as const;
+  return renderTable(
+    columns,
+    apps.map(({ app, version, runtime, processes, address }) => [app, version, runtime, healthyText(processes), address]),
+  );
+}
+
+/** `3/3`, or `web 3/3, worker 1/1` for an app with several processes. */
+function healthyText(processes: AppStatus['processes']): string {
+  const entries = Object.entries(processes);
+  return entries
+    .map(([role, { healthy, wanted }]) => {
+      const count = `${entries.length > 1 ? `${role} ` : ''}${healthy}/${wanted}`;
+      return healthy < wanted ? pc.yellow(count) : count;
+    })
+    .join(', ');
+}

@@ -1,0 +1,130 @@
+import type { Command } from 'commander';
+import type { Application } from '../../../services/dayu/contract.ts';
+import { action, print, printJson, say } from '../../terminal/action.ts';
+import { type AppStatus, appStatus, appTable } from './app-view.ts';
+import { bindApp } from './bind-app.ts';
+import { changeDomains } from './change-domains.ts';
+import { changeVariables } from './change-variables.ts';
+import { addDayuVerb, alwaysWatching, scalingTheWebServer, withTimes } from './dayu-verbs.ts';
+import { addressOf, existingApp, runtimeOf } from './existing-app.ts';
+import { pushApp } from './push-app.ts';
+import { removeSchedule, schedulesOf } from './schedules.ts';
+import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';
+import { shownLines } from '../../terminal/shown.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+import { userName } from '../shared/user-name.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { registerCron } from './app-cron.ts';
+
+/** `feitian app …`: deploys web apps from their source directories. Each app runs as a Dayu service. */
+export function register(program: Command): void {
+  const app = program.command('app').description('web apps: a directory online by one command');
+
+  verb(
+    app,
+    'push [directory]',
+    'build the app in a directory (default: this one), run it as a new version, and print its address',
+    'feitian app push',
+    'feitian app push ~/projects/shop --name shop',
+  )
+    .option('--name <name>', 'name of the app (default: that of package.json, or else of the directory)')
+    .option(
+      '--health <path>',
+      'instances are healthy while it answers 200 to 299; "none" judges no answers; "default": / must not answer 5xx at a push (default: as the version that runs)',
+    )
+    .option('--user <name>', 'user name to record', userName())
+    .answer(
+      (directory: string | undefined, { name, health, user, dir }: VerbOptions & { name?: string; health?: string; user: string }) => {
+        return pushApp({ directory: directory ?? '.', health, user, dir, say, ...(name === undefined ? {} : { name }) });
+      },
+      ({ address }) => address,
+    );
+
+  verb(app, 'ls', 'list the apps, with their addresses', 'feitian app ls').run(onCluster, listApps, (apps) =>
+    apps.length > 0 ? appTable(apps) : 'there are no apps; make one with: feitian app push',
+  );
+
+  verb(
+    app,
+    'env <application> [changes...]',
+    'list the variables of an app, or set (NAME=VALUE) and remove (NAME-) some, which starts it anew',
+    'feitian app env shop',
+    'feitian app env shop GREETING=welcome OLD_NAME-',
+  )
+    .option('--user <name>', 'user name to record', userName())
+    .answer(async (name: string, changes: string[], options: VerbOptions & { user: string }) => {
+      if (changes.length > 0) return await changeVariables(name, changes, options);
+      const { values } = (await inCluster(options.dir, (member) => existingApp(member, name))).configuration;
+      if (options.json) printJson(values);
+      else for (const [variable, value] of Object.entries(values)) print(`${variable}=${shownLines(value)}`);
+    });
+
+  verb(
+    app,
+    'bind <application> <service>',
+    'give an app the address of a database, in the secret DATABASE_URL; or of another app or service, in a variable such as API_URL',
+    'feitian app bind shop orders',
+    'feitian app bind shop api',
+  )
+    .option('--variable <name>', 'another name for the variable')
+    .option('--database', 'the database is meant, where a service has the same name')
+    .option('--user <name>', 'user name to record', userName())
+    .answer(bindApp);
+
+  verb(
+    app,
+    'domains <application> [changes...]',
+    'list the host names that lead to an app, beside its own; add some, or remove them (NAME-)',
+    'feitian app domains shop www.example.org',
+    'feitian app domains shop www.example.org-',
+  ).answer(changeDomains);
+
+  addDayuVerb(app, 'split', 'give versions that run side by side a percentage of the requests each', 'feitian app split shop v2=10');
+  withTimes(
+    addDayuVerb(
+      app,
+      'logs',
+      'print the end of what an app has written, with times and versions; with -f also what it writes from now on',
+      'feitian app logs shop -f',
+    ),
+  );
+  const scale = addDayuVerb(
+    app,
+    'scale',
+    'change how many instances of an app answer requests; with ROLE=NUMBER, how many run of another process of its Procfile',
+    'feitian app scale shop 3',
+    'feitian app scale shop worker=2',
+  );
+  alwaysWatching(scale);
+  scalingTheWebServer(scale);
+  alwaysWatching(
+    addDayuVerb(
+      app,
+      'rollback',
+      'return to the version before, or to the one that --to names; bindings and secrets stay',
+      'feitian app rollback shop --to v3',
+    ),
+  );
+  addDayuVerb(app, 'remove', 'stop an app; `app push` starts it again, with the variables that it had', 'feitian app remove shop').hook(
+    'postAction',
+    action(async (command: Command) => {
+      if (process.exitCode) return;
+      await withTemporal(command.opts<VerbOptions>().dir, async (client) => {
+        for (const { id } of await schedulesOf(client, command.args[0])) await removeSchedule(client, id);
+      });
+    }),
+  );
+  registerCron(app);
+}
+
+/** Whether the app was removed, or its first version never became healthy. */
+const isGone = ({ placements, desired, rollout }: Application): boolean =>
+  !desired && placements.length === 0 && rollout?.state !== 'running';
+
+async function listApps(member: Membership): Promise<AppStatus[]> {
+  const { applications } = await dayuMasterOf(member).applications({});
+  const apps = applications.filter((each) => runtimeOf(each) !== undefined && !isGone(each));
+  const { instances } = await instancesOf(member);
+  return apps.map((each) => appStatus(each, instances, addressOf(member.cluster, each.application)));
+}

@@ -1,0 +1,31 @@
+import { domainToASCII } from 'node:url';
+import { domainSchema } from '../../../services/dayu/contract.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { dayuMasterOf } from '../../connect/dayu.ts';
+import type { VerbOptions } from '../shared/verb.ts';
+import { existingApp } from './existing-app.ts';
+
+/** `changes`: names to add, and those with a `-` at the end to remove. Without any, prints the names. */
+export async function changeDomains(app: string, changes: readonly string[], { dir, json }: VerbOptions): Promise<void> {
+  const changed = changes.map(parseChange);
+  const domains = await inCluster(dir, async (member) => {
+    const wanted = new Set((await existingApp(member, app)).domains);
+    for (const { domain, isRemoved } of changed) {
+      if (isRemoved && !wanted.has(domain)) throw new Error(`${domain} does not lead to ${app}`);
+      if (isRemoved) wanted.delete(domain);
+      else wanted.add(domain);
+    }
+    if (changed.length > 0) await dayuMasterOf(member).setDomains({ application: app, domains: [...wanted] });
+    return [...wanted];
+  });
+  if (json) printJson(domains);
+  else print(domains.length > 0 ? domains.join('\n') : `${app} has no domains of its own`);
+}
+
+function parseChange(text: string): { domain: string; isRemoved: boolean } {
+  const isRemoved = text.endsWith('-');
+  const domain = domainToASCII(isRemoved ? text.slice(0, -1) : text);
+  if (!domainSchema.safeParse(domain).success) throw new UsageError(`${text} is not a host name such as shop.example.org`);
+  return { domain, isRemoved };
+}

@@ -1,0 +1,58 @@
+import { currentVersion } from '../../../services/ace/core/current-version.ts';
+import { messageOf } from '../../../services/base/errors.ts';
+import type { Application } from '../../../services/dayu/contract.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { dayuMasterOf } from '../../connect/dayu.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+import type { VerbOptions } from '../shared/verb.ts';
+import { dayuVerb } from './dayu-verbs.ts';
+import { existingApp } from './existing-app.ts';
+import { rollOutApp } from './roll-out.ts';
+
+type Options = VerbOptions & { user: string };
+
+/**
+ * Changes the variables of an app and starts it anew. `changes`: as for `feitian dayu configure`. An app that ran returns to the variables before if it fails with
+ * the new ones. An app that could not start yet keeps them, because it may need several.
+ */
+export async function changeVariables(app: string, changes: readonly string[], options: Options): Promise<void> {
+  const { dir, json, user } = options;
+  const before = await inCluster(dir, (member) => existingApp(member, app));
+  assertNoSecret(before, changes);
+  await dayuVerb('configure').parseAsync([app, ...changes, '--dir', dir, '--user', user, ...(json ? ['--json'] : [])], { from: 'user' });
+  if (process.exitCode) return;
+  try {
+    await startWithVariables(before, options);
+  } catch (error) {
+    if (!before.desired) throw error;
+    await restoreVariables(before, options);
+    throw new Error(`${messageOf(error)}\n${app} has the variables from before again`, { cause: error });
+  }
+}
+
+/** The secret would be gone for good, also if the app then fails. */
+function assertNoSecret({ application, configuration }: Application, changes: readonly string[]): void {
+  const name = changes.map((change) => change.replace(/=.*|-$/s, '')).find((each) => Object.hasOwn(configuration.secrets ?? {}, each));
+  if (name === undefined) return;
+  const ways = `To change it: feitian dayu secret set ${application} ${name}. To remove it: feitian dayu secret remove ${application} ${name}`;
+  throw new Error(`${name} is a secret of ${application}, so nothing was changed. ${ways}`);
+}
+
+/** Starts an app anew with its newest variables, unless it was removed. */
+export async function startWithVariables(app: Application, { dir, user }: Options): Promise<void> {
+  if (!isRemoved(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
+}
+
+/** An app whose first start failed runs nowhere either, nor does one that is scaled to zero. */
+function isRemoved({ placements, desired, rollout }: Application): boolean {
+  return !desired && placements.length === 0 && rollout?.state !== 'rolledBack' && rollout?.state !== 'failed';
+}
+
+async function restoreVariables({ application, configuration }: Application, { dir, user }: Options): Promise<void> {
+  await inCluster(dir, async (member) => {
+    const { values: now } = (await existingApp(member, application)).configuration;
+    const changed = Object.keys({ ...configuration.values, ...now }).filter((name) => configuration.values[name] !== now[name]);
+    const values = Object.fromEntries(changed.map((name) => [name, configuration.values[name] ?? null]));
+    await dayuMasterOf(member).configure({ application, values, user });
+  });
+}

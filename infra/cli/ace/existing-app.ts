@@ -1,0 +1,35 @@
+import { APP_ROLE, RUNTIME_VARIABLE } from '../../../services/ace/contract.ts';
+import { hasCode } from '../../../services/base/errors.ts';
+import type { Application } from '../../../services/dayu/contract.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import { dayuMasterOf } from '../../connect/dayu.ts';
+
+/** Where an app answers, for people and for other apps. */
+export function addressOf({ router }: ClusterInfo, app: string): string {
+  if (!router) throw new Error('this cluster has no router, so apps have no address; start one with: feitian run router');
+  return `http://${app}.localhost:${router.http.slice(router.http.lastIndexOf(':') + 1)}`;
+}
+
+/** The runtime of an app; undefined for other services. */
+export function runtimeOf({ releases }: Application): string | undefined {
+  return releases[0]?.descriptor.roles[APP_ROLE]?.environment[RUNTIME_VARIABLE];
+}
+
+/** Undefined if there is nothing of this name. Fails for services that were not made by `feitian app push`. */
+export async function findApp(member: Membership, app: string): Promise<Application | undefined> {
+  try {
+    const found = await dayuMasterOf(member).application({ application: app });
+    if (runtimeOf(found) !== undefined) return found;
+  } catch (error) {
+    if (hasCode(error, 'UnknownApplication')) return undefined;
+    throw error;
+  }
+  throw new Error(`${app} is a service that was not made by \`feitian app push\`; see it with: feitian dayu status ${app}`);
+}
+
+export async function existingApp(member: Membership, app: string): Promise<Application> {
+  const found = await findApp(member, app);
+  if (!found) throw new Error(`there is no app ${app}; see them with: feitian app ls`);
+  return found;
+}

@@ -1,0 +1,66 @@
+/** Shows how a job of an app goes, such as its build. */
+import type { WorkflowHandle } from '@temporalio/client';
+import { type AttemptLog, attemptLogs } from '../fuxi/attempt-logs.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { followWorkflow } from '../../temporal/follow-workflow.ts';
+import { shownLines } from '../../terminal/shown.ts';
+
+const LOOK_MS = 1_000;
+/** Of the log of a job that failed. */
+const LINES_MAX = 40;
+/** The steps of a build, such as `$ npm ci`, and what it has to say to people. */
+const TOLD = /^(?:\$|feitian:) .*$/gm;
+
+export interface AppJob {
+  handle: WorkflowHandle;
+  /** Of the first run, which names its logs. */
+  runId: string;
+  /** For messages, such as `build`. */
+  what: string;
+  /** What to do if it fails. */
+  advice: string;
+}
+
+export interface Following {
+  member: Membership;
+  /** Prints a line about the progress. */
+  say(line: string): void;
+  signal: AbortSignal;
+}
+
+/** Until the job has ended, or the signal is aborted. If the job fails, prints the end of its log and fails too. */
+export async function followAppJob(job: AppJob, following: Following): Promise<void> {
+  const { handle, runId, what, advice } = job;
+  await showSteps(job, following);
+  if (following.signal.aborted) return;
+  await handle.result().catch(async (error) => {
+    const logs = await logsOf(runId, following.member);
+    const lines = logs.flatMap(({ text }) => text.trimEnd().split('\n'));
+    if (lines.length > 0) process.stderr.write(`${shownLines(lines.slice(-LINES_MAX).join('\n'))}\n`);
+    const { type, message } = explainFailure(error);
+    // The message of a failed program repeats the end of its log.
+    const why = type === 'ProgramFailed' ? message.split('\n', 1)[0]! : describeFailure(explainFailure(error));
+    throw new Error(`the ${what} failed: ${why}. ${advice}; the whole log: feitian job logs ${handle.workflowId}`);
+  });
+}
+
+/** Says each step when it begins. */
+async function showSteps({ handle, runId }: AppJob, { member, say, signal }: Following): Promise<void> {
+  const told = new Set<string>();
+  const look = async (): Promise<undefined> => {
+    for (const { text, attempt } of await logsOf(runId, member)) {
+      for (const [line] of text.matchAll(TOLD)) {
+        if (told.has(`${attempt} ${line}`)) continue;
+        told.add(`${attempt} ${line}`);
+        say(`  ${line}`);
+      }
+    }
+  };
+  await followWorkflow(handle, look, { intervalMs: LOOK_MS, signal });
+}
+
+/** Without logs if a node doesn't answer: the job itself goes on. */
+async function logsOf(runId: string, member: Membership): Promise<AttemptLog[]> {
+  return (await attemptLogs(member, { runId }).catch(() => ({ logs: [] }))).logs;
+}

@@ -1,0 +1,86 @@
+import type { Client, WorkflowHandle } from '@temporalio/client';
+import { type BuiltPackage, type Push, type PushProgress, type PushStep, releaseLogPath } from '../../../services/ace/contract.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { explainFailure } from '../../temporal/failure.ts';
+import { followProgress, followWorkflow } from '../../temporal/follow-workflow.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { formatBytes } from '../../terminal/units.ts';
+import { type Following, followAppJob } from './follow-app-job.ts';
+import { followAppRollout } from './roll-out.ts';
+
+interface Services extends Omit<Following, 'signal'> {
+  client: Client;
+  pangu: PanguClient;
+}
+
+/** Shows how a push goes. Whoever stops watching (Ctrl-C) doesn't stop the push. @returns undefined if nobody watched until the end */
+export async function followPush(handle: WorkflowHandle, push: Push, services: Services): Promise<BuiltPackage | undefined> {
+  let last: PushStep | undefined;
+  /** What ran beside an instance is no job, so its output is shown when it is over. */
+  const sayOutput = async (): Promise<void> => {
+    if (last?.kind !== 'releaseBeside') return;
+    const path = releaseLogPath(push.app);
+    const output = await services.pangu.readFile(path).catch(() => '');
+    // It may hold secrets.
+    await services.pangu.rm(path, { force: true, skipTrash: true });
+    for (const line of `${output}`.trimEnd().split('\n')) services.say(`  ${line}`);
+  };
+  let shown = 0;
+  const isOver = await untilInterrupted(async (signal) => {
+    const seen = async (progress: PushProgress): Promise<undefined> => {
+      for (const step of progress.steps.slice(shown)) {
+        await sayOutput();
+        shown++;
+        last = step;
+        await followStep(step, { push, progress, ...services, signal });
+      }
+    };
+    const ended = await followProgress(handle, seen, { signal }).catch(async (error) => {
+      // The next push can begin only when this one has ended.
+      await followWorkflow(handle, async () => undefined, { signal });
+      throw error;
+    });
+    if (ended) await sayOutput();
+    return ended;
+  });
+  if (isOver)
+    return await handle.result().catch((error) => {
+      throw new Error(explainFailure(error).message);
+    });
+  const goesOn = `the push of ${push.app} goes on`;
+  services.say(isJob(last) ? `${goesOn}; to end it: feitian job cancel ${last.workflowId}` : goesOn);
+  return undefined;
+}
+
+const isJob = (step: PushStep | undefined): step is PushStep & { kind: 'build' | 'release' } =>
+  step?.kind === 'build' || step?.kind === 'release';
+
+interface Step extends Services {
+  push: Push;
+  progress: PushProgress;
+  signal: AbortSignal;
+}
+
+/** Until the step has ended, or the signal is aborted. */
+async function followStep(step: PushStep, { push, progress, client, ...following }: Step): Promise<void> {
+  const { say, signal } = following;
+  const { app, release } = push;
+  if (step.kind === 'releaseBeside') {
+    say(`releasing beside ${step.instance} on ${step.node}, which has the secrets: ${release}`);
+    return;
+  }
+  const { workflowId, runId } = step;
+  const handle = client.workflow.getHandle(workflowId);
+  switch (step.kind) {
+    case 'build':
+      return await followAppJob({ handle, runId, what: 'build', advice: 'Correct it and push again' }, following);
+    case 'release': {
+      say(`releasing: ${release}`);
+      const advice = `If it needs a variable, set it with: feitian app env ${app} NAME=VALUE. Or correct it. Then push again`;
+      return await followAppJob({ handle, runId, what: 'release', advice }, following);
+    }
+    case 'rollout':
+      say(`deploying, ${formatBytes(progress.built!.bytes)}`);
+      return await followAppRollout(handle, app, signal);
+  }
+}

@@ -1,0 +1,38 @@
+import { readFile } from 'node:fs/promises';
+import { APP_DIRECTORY } from '../../../services/ace/contract.ts';
+import { buildScript } from '../../../services/ace/core/build-script.ts';
+import type { AppPlan } from '../../../services/ace/core/detect-app.ts';
+import { DESCRIPTOR_FILE } from '../../../services/dayu/contract.ts';
+import { ENTRIES_MAX, UNPACKED_BYTES_MAX } from '../../../services/dayu/core/archive.ts';
+import { type Archive, makeArchive } from '../../../services/dayu/package/make-archive.ts';
+import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
+import type { Sources } from './find-sources.ts';
+
+const RUNTIME = new URL('../../../../services/ace/runtime/', import.meta.url);
+const RUNTIME_FILES = [
+  'run.sh',
+  'localhost-names.cjs',
+  'reachable-server.cjs',
+  'sitecustomize.py',
+  'node-version.cjs',
+  'python-version.py',
+  'project-requirements.py',
+  'add-missing.sh',
+  'bin/python',
+];
+/** Tools refuse or misread these in UTF-16 or with a byte-order mark, which editors on Windows write. pip reads any requirements.txt. */
+const PLAIN_TEXTS = ['package.json', 'pnpm-lock.yaml', 'yarn.lock', 'pyproject.toml', 'Pipfile'];
+
+/** The sources of an app, with what its build needs beside them. */
+export async function packSources(directory: string, sources: Sources, plan: AppPlan, descriptor: object): Promise<Archive> {
+  const added: Record<string, Buffer> = {
+    [DESCRIPTOR_FILE]: Buffer.from(`${JSON.stringify(descriptor, null, 2)}\n`),
+    [`${APP_DIRECTORY}/build.sh`]: Buffer.from(buildScript(plan.build, { entries: ENTRIES_MAX, unpackedBytes: UNPACKED_BYTES_MAX })),
+  };
+  for (const name of RUNTIME_FILES) added[`${APP_DIRECTORY}/${name}`] = await readFile(new URL(name, RUNTIME));
+  const texts = PLAIN_TEXTS.flatMap((path) => (sources.texts[path] === undefined ? [] : [[path, Buffer.from(sources.texts[path])]]));
+  const entries = Object.entries(added).map(
+    ([path, { length }]): FoundEntry => ({ path, kind: 'file', bytes: length, executable: path.startsWith(`${APP_DIRECTORY}/bin/`) }),
+  );
+  return makeArchive(directory, [...sources.entries, ...entries], { ...Object.fromEntries(texts), ...added });
+}

@@ -1,0 +1,25 @@
+import type { ArchiveStatus } from '../../../services/archive/contract.ts';
+import { describeMoments } from '../../../services/archive/moments.ts';
+import { readArchiveSettings } from '../../backup/archive/settings.ts';
+import { readArchiveStatus } from '../../backup/archive/status.ts';
+import { colors as pc } from '../../terminal/colors.ts';
+import { formatBytes, formatTime } from '../../terminal/units.ts';
+
+export interface ArchiveView extends Partial<ArchiveStatus> {
+  directory: string;
+}
+
+/** Returns `undefined` when the database is not archived. */
+export async function readArchive(clusterDir: string): Promise<ArchiveView | undefined> {
+  const settings = readArchiveSettings(clusterDir);
+  return settings && { directory: settings.directory, ...(await readArchiveStatus(clusterDir)) };
+}
+
+/** One line: the moments that can be restored, or the problem. */
+export function describeArchive({ directory, moments = [], problem, waitingBytes = 0 }: ArchiveView): string {
+  const has = moments.length > 0 ? `can restore ${describeMoments(moments)}` : 'can restore nothing yet';
+  if (!problem) return `${directory} ${has}`;
+  const waiting = waitingBytes > 0 ? `; ${formatBytes(waitingBytes)} of log are waiting on the disk of Postgres` : '';
+  const what = problem.isBase ? 'has had no new base backup since' : 'has not been written since';
+  return `${directory} ${pc.red(`${what} ${formatTime(problem.sinceMs)}: ${problem.message}${waiting}`)}; ${has}`;
+}

@@ -1,0 +1,72 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { describeMoments, joined, spansOf } from '../../../services/archive/moments.ts';
+import { readSeries } from '../../../services/archive/stored-series.ts';
+import { openStore, storeAddress } from '../../../services/backup/client.ts';
+import { runArchiver } from '../../backup/archive/archiver-process.ts';
+import { askControl } from '../../cluster/control.ts';
+import { attachCluster } from '../../cluster/launch.ts';
+import { layoutOf } from '../../cluster/layout.ts';
+import { SilentFailure } from '../../terminal/action.ts';
+import { describeArchive, readArchive } from './archive-view.ts';
+import { durationOption } from '../shared/arguments.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+/** `feitian archive`: archives the database's write-ahead log (WAL) for point-in-time recovery. */
+export function register(program: Command): void {
+  const archive = program
+    .command('archive')
+    .description('archive the log of the database, so that "feitian restore --to" can restore any point in time of the last days');
+
+  verb(
+    archive,
+    'start <store>',
+    'archive the database to a directory or object storage from now on; restarts Postgres the first time',
+    'feitian archive start /backup/feitian',
+    'feitian archive start /backup/feitian --keep 30d',
+    'feitian archive start s3://bucket/prefix',
+  )
+    .addOption(durationOption('--keep <time>', 'how far back you can restore', '7d'))
+    .answer(
+      start,
+      ({ archive }) => describeArchive(archive),
+      ({ archive }) => !archive.problem,
+    );
+
+  verb(archive, 'stop', 'stop archiving; the archive stays', 'feitian archive stop').answer(
+    async ({ dir }: VerbOptions) => {
+      await askControl(layoutOf((await attachCluster(dir)).dir).controlSocket, { method: 'archive' });
+      return { archive: null };
+    },
+    () => 'the database is no longer archived; the archive stays',
+  );
+
+  verb(archive, 'ls <store>', 'list the time ranges that can be restored', 'feitian archive ls /backup/feitian').answer(
+    list,
+    ({ moments }, directory) =>
+      moments.length > 0
+        ? moments.map((each) => describeMoments([each])).join('\n')
+        : `${directory} has no point in time that can be restored`,
+  );
+
+  archive.command('run', { hidden: true }).action(async () => {
+    await runArchiver(process.env);
+    process.exit();
+  });
+}
+
+async function start(directory: string, { dir, keep: keepMs }: VerbOptions & { keep: number }) {
+  const cluster = await attachCluster(dir);
+  await askControl(layoutOf(cluster.dir).controlSocket, { method: 'archive', directory: storeAddress(directory), keepMs });
+  for (;;) {
+    const archive = await readArchive(cluster.dir);
+    if (!archive) throw new SilentFailure(); // another command stopped the archive meanwhile
+    if (archive.problem || (archive.moments ?? []).length > 0) return { archive };
+    await delay(100);
+  }
+}
+
+async function list(directory: string) {
+  const spans = spansOf(await readSeries(openStore(storeAddress(directory))));
+  return { moments: joined(spans), baseBackups: spans.map(({ base }) => base), missing: spans.flatMap(({ missing }) => missing ?? []) };
+}

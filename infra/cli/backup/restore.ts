@@ -1,0 +1,145 @@
+import { basename, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { openStore, storeAddress } from '../../../services/backup/client.ts';
+import { isLeftOut } from '../../../services/backup/core/manifest.ts';
+import { MOMENT_EXAMPLES, parseMoment } from '../../backup/archive/moment-text.ts';
+import { describeRestored, restoreMoment } from '../../backup/archive/restore.ts';
+import { loadTableBeside } from '../../backup/load-table.ts';
+import { chooseSet, restoreCluster, restoreLostDatabase } from '../../backup/restore-cluster.ts';
+import { restoreFile } from '../../backup/restore-file.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { type Told, textOf, told } from '../../terminal/answer.ts';
+import { clusterIn } from '../../connect/cluster.ts';
+import { needs } from '../shared/needs.ts';
+import { describeExpiry, describePaused } from './paused-view.ts';
+import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
+import { makingVerb, type VerbOptions } from '../shared/verb.ts';
+import { stepLine } from '../cluster/up.ts';
+
+interface RestoreFlags extends VerbOptions {
+  backup?: string;
+  skipDamaged?: true;
+  table?: string;
+  as?: string;
+  file?: string;
+  to?: string;
+  database?: true;
+}
+
+const NOT_PAUSED =
+  "Temporal is not in this backup. If you restore its database too, pause its schedules and workflows before this cluster's workers start.";
+
+/** `feitian restore`: needs only the backup, nothing of the old cluster. */
+export function register(program: Command): void {
+  makingVerb(
+    program,
+    'restore <place>',
+    'restore a whole cluster into an empty directory, or only a file, a table or the database',
+    'feitian restore /backups --dir new-cluster && feitian up --dir new-cluster',
+  )
+    .option('--backup <id>', 'restore this backup (default: the newest; list them with `feitian backup <place> --list`)')
+    .option('--skip-damaged', 'continue without file chunks that are damaged in the backup')
+    .option(
+      '--table <schema.table>',
+      'restore only this table, into the running cluster, as restored.<schema>_<table>; the table in use stays as it is',
+    )
+    .option('--as <name>', 'with --table: name the restored table restored.<name>')
+    .option('--file <path>', 'restore only this file, into the current directory')
+    .option(
+      '--to <file or moment>',
+      `with --file: path to write it to. Otherwise: restore the database from its archive, as it was at this moment: ${MOMENT_EXAMPLES}`,
+    )
+    .option('--database', 'restore only the database, into a stopped cluster that has lost it')
+    .hook('preAction', needs('--table', '--as'))
+    .addHelpText(
+      'after',
+      `
+After an interruption, run the same command again to continue. If FEITIAN_DATABASE_URL is set, the tables go into that database, which must be empty; set it for "feitian up" too.`,
+    )
+    .answer(restore, textOf);
+}
+
+async function restore(place: string, flags: RestoreFlags): Promise<Told> {
+  const from = storeAddress(place);
+  if (flags.table !== undefined) return await restoreTable(from, flags.table, flags);
+  if (flags.file !== undefined) return await takeFile(from, flags.file, flags);
+  const moment = flags.to === undefined ? undefined : momentOf(flags.to);
+  if (flags.database && process.env.FEITIAN_DATABASE_URL)
+    throw new UsageError(
+      "--database restores the database in the cluster's own directory, and FEITIAN_DATABASE_URL names another one. Unset it if this cluster has its own; else restore that database with its own tools, or a whole cluster into a new directory",
+    );
+  if (flags.database) return moment === undefined ? await putDatabaseBack(from, flags) : await takeDatabaseBackTo(from, moment, flags);
+  const { dir, backup, skipDamaged = false } = flags;
+  const { manifest, paused } = await restoreCluster({
+    from,
+    set: backup,
+    dir: resolve(dir),
+    skipDamaged,
+    moment,
+    databaseUrl: process.env.FEITIAN_DATABASE_URL || undefined,
+    onChunks: (done, all) => process.stderr.write(`  files: ${formatCount(done)} of ${quantity(all, 'chunk')}\n`),
+    onStep: ({ name, ms, detail }) => process.stderr.write(`${stepLine({ kind: 'step', step: name, ms, detail })}\n`),
+  });
+  const { set, cluster, endedAt, parts } = manifest;
+  const asOf = moment === undefined ? parts.postgres.takenAt : flags.to;
+  const name = isLeftOut(parts.configuration) ? ` --name ${cluster}` : '';
+  const text = [`${resolve(dir)}: the cluster ${cluster} as it was at ${asOf}. To start it:`, `  feitian up --dir ${dir}${name}`];
+  if (isLeftOut(parts.files))
+    text.push(`The bytes of files are not in this backup (${parts.files.leftOut}): the cluster only has their names.`);
+  const unpausable = (paused?.unpausable ?? []).map(
+    (id) => `${id} is terminated, because Temporal could not pause it. If you need it, start it again with the input from its history`,
+  );
+  text.push(
+    'The original may still run, so services, machines and databases stay down until you start them.',
+    ...(paused ? describePaused(paused, dir) : [NOT_PAUSED]),
+    ...unpausable,
+    describeExpiry(dir),
+  );
+  return told(text.join('\n'), { dir: resolve(dir), set, cluster, endedAt, paused });
+}
+
+async function restoreTable(from: string, table: string, { dir, backup, as }: RestoreFlags): Promise<Told> {
+  const store = openStore(from);
+  const manifest = await chooseSet(store, backup);
+  const { tables } = manifest.parts.postgres;
+  const found = tables.find(({ schema, name }) => `${schema}.${name}` === table);
+  if (!found)
+    throw new UsageError(`the backup has no table ${table}; it has ${tables.map(({ schema, name }) => `${schema}.${name}`).join(', ')}`);
+  const { postgres } = await clusterIn(dir);
+  const target = await loadTableBeside(postgres.url, store, found, as);
+  const text = `${target}: ${quantity(found.rows, 'row')} of ${table} as they were at ${manifest.parts.postgres.takenAt}`;
+  return told(text, { set: manifest.set, table: target, rows: found.rows });
+}
+
+async function takeFile(from: string, path: string, { backup, to }: RestoreFlags): Promise<Told> {
+  const store = openStore(from);
+  const manifest = await chooseSet(store, backup);
+  const plain = path.replace(/^pangu:\/\/[^/]+/, '');
+  const target = resolve(to ?? basename(plain));
+  const bytes = await restoreFile(store, manifest, plain, target).catch((error: NodeJS.ErrnoException) => {
+    throw error.code === 'EEXIST' ? new Error(`${target} already exists; choose another name with --to`, { cause: error }) : error;
+  });
+  const text = `${target}: ${formatBytes(bytes)}, as it was at ${manifest.parts.postgres.takenAt}`;
+  return told(text, { set: manifest.set, file: target, bytes });
+}
+
+async function putDatabaseBack(from: string, { dir, backup }: RestoreFlags): Promise<Told> {
+  const { set, parts } = await restoreLostDatabase({ from, set: backup, dir: resolve(dir) });
+  const text = `the database is restored as it was at ${parts.postgres.takenAt}. To start the cluster with it:\n  feitian up --accept postgres --dir ${dir}`;
+  return told(text, { dir: resolve(dir), set });
+}
+
+function momentOf(text: string): number | 'latest' {
+  const moment = parseMoment(text, Date.now());
+  if (moment === undefined) throw new UsageError(`--to takes a moment such as ${MOMENT_EXAMPLES}, not ${JSON.stringify(text)}`);
+  return moment;
+}
+
+/** Restores the database of a stopped cluster to a moment. The cluster may still have its current database, which is then moved aside. */
+async function takeDatabaseBackTo(from: string, moment: number | 'latest', { dir }: RestoreFlags): Promise<Told> {
+  const onStep = (step: string): void => void process.stderr.write(`${step}\n`);
+  const restored = await restoreMoment({ clusterDir: resolve(dir), store: openStore(from), moment, onStep });
+  const text = `the database is restored ${describeRestored(restored)}. To start the cluster with it:\n  feitian up --dir ${dir}`;
+  const moved = restored.before ? `\nThe previous database was moved to ${restored.before}` : '';
+  return told(text + moved, { dir: resolve(dir), ...restored });
+}

@@ -1,0 +1,122 @@
+import { existsSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { hasCode } from '../../../services/base/errors.ts';
+import { silentLogger } from '../../../services/base/log.ts';
+import { childrenOf } from '../../../services/dayu/client.ts';
+import { NODES_PATH } from '../../../services/fuxi/contract.ts';
+import { joinCluster } from '../../../services/nuwa/client.ts';
+import { isLoopback, TABLE_FRONTS } from '../../../services/router/core/table-fronts.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { callDirectly } from '../../cluster/foreign-settings.ts';
+import { layoutOf } from '../../cluster/layout.ts';
+import { writePrivateFile } from '../../cluster/private-file.ts';
+import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
+import { ROLES } from '../../roles/all.ts';
+import { temporalFromEnvironment } from '../../temporal-config.ts';
+import { say, UsageError } from '../../terminal/action.ts';
+import { commandIdentity } from '../../connect/identity.ts';
+import { makingVerb, type VerbOptions } from '../shared/verb.ts';
+
+/** `feitian cluster-file`: writes the cluster.json that commands need to reach a cluster that `feitian up` did not start. */
+export function register(program: Command): void {
+  makingVerb(
+    program,
+    'cluster-file',
+    'write the cluster.json for a cluster on many hosts, from the variables of its processes and from what runs now',
+    'feitian cluster-file --dir /root/feitian',
+  )
+    .option('--key <file>', 'the key with which commands act (default: <dir>/keys/admin.pem)')
+    .addHelpText('after', `\nIt needs ${NEEDED.join(', ')}. It also reads FEITIAN_CLUSTER, FEITIAN_TEMPORAL_UI and FEITIAN_TLS_….`)
+    .answer(write, ({ file }) => `wrote ${file}`);
+}
+
+const NEEDED = ['FEITIAN_NUWA', 'FEITIAN_DATABASE_URL', 'TEMPORAL_ADDRESS'];
+
+async function write({ dir, key }: VerbOptions & { key?: string }): Promise<{ file: string }> {
+  const layout = layoutOf(dir);
+  if (existsSync(layout.homeFile))
+    throw new UsageError(`${layout.dir} has a local cluster, whose cluster.json "feitian up" writes; choose another --dir`);
+  const known = await fromEnvironment(layout.dir, resolve(key ?? layout.adminKey));
+  callDirectly(known.nuwa.kuafu);
+  const identity = await commandIdentity(known);
+  const { nuwa, leave } = await joinCluster({
+    cluster: known.name,
+    nuwa: known.nuwa.kuafu,
+    creator: 'feitian',
+    identity,
+    log: silentLogger,
+  }).catch((cause) => {
+    if (identity || !hasCode(cause, 'Unauthenticated')) throw cause;
+    throw new UsageError(`there is no key at ${known.admin.keyFile}; name the administrator's with --key`);
+  });
+  const [processes, nodes] = await Promise.all([registeredProcesses(nuwa), childrenOf(nuwa, NODES_PATH)]).finally(leave);
+  const info: ClusterInfo = {
+    ...known,
+    nuwa: { ...known.nuwa, zookeeper: processes.flatMap(({ addresses }) => addresses.zookeeper?.address ?? []) },
+    nodes: nodes.map(({ path, value }) => ({
+      id: path.slice(NODES_PATH.length + 1),
+      rack: JSON.parse(Buffer.from(value).toString()).rack,
+    })),
+    ...endpointsOf(processes),
+  };
+  await mkdir(layout.dir, { recursive: true, mode: 0o700 });
+  writePrivateFile(layout.clusterFile, `${JSON.stringify(info, undefined, 2)}\n`);
+  return { file: layout.clusterFile };
+}
+
+async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInfo> {
+  const { env } = process;
+  const temporal = await temporalFromEnvironment(env, join(dir, 'tls'));
+  const missing = NEEDED.filter((name) => (name === 'TEMPORAL_ADDRESS' ? !temporal : !env[name]));
+  if (missing.length > 0)
+    throw new UsageError(`set ${missing.join(' and ')} as for the cluster's processes; see "Many machines" in docs/operations.md`);
+  const { FEITIAN_TLS_CERTIFICATE: certificate, FEITIAN_TLS_KEY: key, FEITIAN_TEMPORAL_UI: ui } = env;
+  const tls = certificate && key ? { certificateFile: resolve(certificate), keyFile: resolve(key) } : undefined;
+  const kuafu = env.FEITIAN_NUWA!.split(',').map((each) => `${tls ? 'tls://' : ''}${each.trim().replace(/^\w+:\/\//, '')}`);
+  return {
+    name: env.FEITIAN_CLUSTER || 'local',
+    temporal: { address: temporal!.address, namespace: temporal!.namespace, ...(ui ? { ui } : {}) },
+    postgres: { url: env.FEITIAN_DATABASE_URL! },
+    nuwa: { kuafu, zookeeper: [] },
+    nodes: [],
+    processes: [],
+    admin: { keyFile },
+    ...(tls ? { tls } : {}),
+  };
+}
+
+const addressesOf = (processes: readonly RegisteredProcess[], role: string) => processes.flatMap(({ addresses }) => addresses[role] ?? []);
+
+/**
+ * Finds a router that can balance over all OTS frontends, if there are several. A router speaks only plain HTTP to them, and cannot reach the
+ * loopback address of another host.
+ */
+export function routerForTables(processes: readonly RegisteredProcess[]): RegisteredProcess['addresses'][string] | undefined {
+  const fronts = processes.flatMap(({ host, addresses: { ots } }) => (ots ? [{ host, ...ots }] : []));
+  if (fronts.length < 2) return undefined;
+  const reachesAll = (router: RegisteredProcess): boolean =>
+    fronts.every(({ host, address, hasTls }) => !hasTls && (host === router.host || !isLoopback(address.replace(/:\d+$/, ''))));
+  return addressesOf(processes.filter(reachesAll), 'router')[0];
+}
+
+/** Picks one address per role for cluster.json. Reports on stderr which address it chose, and which roles have none. */
+function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, object> {
+  const entries: Record<string, object> = {};
+  for (const { name, endpoint } of ROLES.values()) {
+    if (!endpoint?.shown) continue;
+    const all = addressesOf(processes, name);
+    const router = name === TABLE_FRONTS.role ? routerForTables(processes) : undefined;
+    if (router) say(`${name}: the file has the router ${router.address}, which leads to all ${all.length} frontends`);
+    const [first, ...others] = router ? [router] : all;
+    if (!first) {
+      say(`no ${name} runs at a fixed port, so the file has no address of ${endpoint.name}; run this again when one does`);
+      continue;
+    }
+    if (others.length > 0) say(`${name}: the file has ${first.address}, and not ${others.map(({ address }) => address).join(', ')}`);
+    const entry = JSON.stringify(endpoint.shown.entry(first.address));
+    entries[endpoint.shown.key] = JSON.parse(first.hasTls ? entry.replace('"http://', '"https://') : entry);
+  }
+  return entries;
+}

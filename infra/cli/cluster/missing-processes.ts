@@ -1,0 +1,52 @@
+/** The processes that a cluster needs, and that Nuwa does not know. */
+import { childrenOf } from '../../../services/dayu/client.ts';
+import { NODES_PATH } from '../../../services/fuxi/contract.ts';
+import type { ProcessStatus } from '../../cluster/events.ts';
+import { processName } from '../../cluster/process-run.ts';
+import type { RegisteredProcess } from '../../cluster/registered-processes.ts';
+import { isRoleName, type RoleName } from '../../roles/all.ts';
+import type { Membership } from '../../connect/cluster.ts';
+
+const WITHOUT: Partial<Record<RoleName, string>> = {
+  'pangu-master': 'no file can be opened',
+  'fuxi-master': 'no job gets a container',
+  'dayu-master': 'no service can be changed or moved',
+  worker: 'no job or rollout goes on',
+  shennong: 'alerts and jobs leave no record',
+};
+
+/** For a cluster without a launcher. @returns one line for each, with what to do */
+export async function describeMissingProcesses({ cluster, nuwa }: Membership, processes: readonly RegisteredProcess[]): Promise<string[]> {
+  const runs = (role: string, node?: string): boolean =>
+    processes.some((each) => each.roles.includes(role) && (node === undefined || each.node === node));
+  const needed = {
+    ...WITHOUT,
+    ...(cluster.router ? { router: 'no service can be reached' } : {}),
+    ...(cluster.oss ? { oss: 'S3 clients get no answer' } : {}),
+    ...(cluster.ots ? { ots: 'DynamoDB clients get no answer' } : {}),
+  };
+  const nodes = (await childrenOf(nuwa, NODES_PATH)).map(({ path }) => path.slice(NODES_PATH.length + 1));
+  return [
+    ...Object.entries(needed).flatMap(([role, effect]) => (runs(role) ? [] : `no ${role} runs, so ${effect}. Start it on its machine`)),
+    ...nodes.flatMap((node) => {
+      const missing = ['pangu-chunk', 'tubo'].filter((role) => !runs(role, node));
+      return missing.length === 0
+        ? []
+        : `${node} has no ${missing.join(' and no ')}: it is down, hangs, or is cut off. Start it on its machine`;
+    }),
+  ];
+}
+
+/** A process registers a moment after it is ready. */
+const REGISTERS_MS = 15_000;
+
+/** The processes that a launcher holds to be ready, and that Nuwa does not know. Postgres, Temporal and the monitoring programs never register. */
+export function silentProcesses(started: readonly ProcessStatus[], registered: readonly RegisteredProcess[]): ProcessStatus[] {
+  const registers = (role: string): boolean => isRoleName(role) || role === 'masters' || role === 'node';
+  return started.filter(
+    ({ role, pid, uptimeMs = 0 }) => registers(role) && uptimeMs > REGISTERS_MS && !registered.some((each) => each.pid === pid),
+  );
+}
+
+export const describeSilent = ({ role, node, instance, pid }: ProcessStatus): string =>
+  `${processName(role, node ?? instance)} runs, but has no session in Nuwa. If that lasts, it hangs; the launcher starts it again after: kill -KILL ${pid}`;

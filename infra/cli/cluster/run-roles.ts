@@ -1,0 +1,115 @@
+/** Runs roles in this process until a signal: opens its keys, starts the roles, serves its metrics, and stops everything in order. */
+import type { Logger } from '../../../services/base/log.ts';
+import type { RoleConfig, RunningRole } from '../../../services/roles/config-contract.ts';
+import { useProxy } from '../../../services/kuafu/client.ts';
+import { reportKuafu } from '../../../services/kuafu/report-metrics.ts';
+import { type MetricsEndpoint, startMetricsEndpoint } from '../../../services/shennong/endpoint/server.ts';
+import { callDirectly } from '../../cluster/foreign-settings.ts';
+import type { ProcessMessage } from '../../cluster/process-run.ts';
+import { clientAddresses } from '../../cluster/registered-processes.ts';
+import { openMachineTls, renewThroughNuwa } from '../../security/machine-tls.ts';
+import { openSecurity } from '../../security/process-security.ts';
+import { keepTokenFresh } from '../../security/renew-token.ts';
+import { feedWatchdog } from '../../systemd/watchdog.ts';
+import { VERSION } from '../../version.ts';
+import { describeError } from '../../terminal/action.ts';
+import { shownLines } from '../../terminal/shown.ts';
+
+export interface RunRoles<Name extends string> {
+  roles: readonly Name[];
+  /** One for each role. */
+  configs: RoleConfig[];
+  start(role: Name, config: RoleConfig): Promise<RunningRole>;
+  /** After this time a role that stops is considered stuck, and the process exits. */
+  stopMsMax: number;
+  log: Logger;
+}
+
+export async function runRoles<Name extends string>({ roles, configs, start, stopMsMax, log }: RunRoles<Name>): Promise<void> {
+  const names: readonly string[] = roles;
+  const { cluster, nuwa: nuwaServers, security: given, proxy } = configs[0]!;
+  callDirectly(nuwaServers);
+  // The proxy itself connects directly.
+  if (proxy && !names.includes('kuafu-proxy')) useProxy(proxy);
+  feedWatchdog(log);
+  const creator = `feitian run ${roles.join(' ')}`;
+  const startsFirst = names.includes('nuwa') || names.includes('zhongkui');
+  const machine = given?.tls ? await openMachineTls(given.tls, { log }) : undefined;
+  const security = given ? await openSecurity({ cluster, security: given, nuwa: nuwaServers, startsFirst, creator, log }) : undefined;
+  if (!security) log.warn({}, 'role.insecure');
+
+  const running: RunningRole[] = [];
+  let metrics: MetricsEndpoint | undefined;
+  /** `why`: the reason when a role ended without a signal. It is printed last. */
+  const stop = async (signal: string, why?: string): Promise<void> => {
+    log.info({ signal }, 'role.stopping');
+    setTimeout(() => {
+      log.error({ afterMs: stopMsMax }, 'role.stop_timed_out');
+      process.exit(1);
+    }, stopMsMax);
+    await metrics?.stop();
+    if (names.includes('nuwa')) await security?.leave();
+    // Stop in reverse order of starting.
+    for (const role of running.toReversed()) await (signal === 'SIGINT' && role.end ? role.end() : role.stop());
+    await security?.close();
+    await machine?.close();
+    log.info({}, 'role.stopped');
+    if (why !== undefined) process.stderr.write(`feitian: ${shownLines(why)}\n`);
+    process.exit(why === undefined ? 0 : 1);
+  };
+  const begin = (signal: string, why?: string): void => {
+    stop(signal, why).catch((error) => {
+      log.error({ error }, 'role.stop_failed');
+      process.exit(1);
+    });
+  };
+  for (const signal of ['SIGTERM', 'SIGINT'] as const)
+    process.once(signal, () => {
+      tellLauncher({ kind: 'leaving' });
+      begin(signal);
+    });
+
+  try {
+    for (const [index, role] of roles.entries()) {
+      const onPortTaken = (): void => tellLauncher({ kind: 'waiting' });
+      const started = await start(role, { ...configs[index]!, guard: security?.guard, identity: security?.identity, onPortTaken });
+      running.push(started);
+      void started.over?.then((why) => begin('over', why));
+    }
+  } catch (error) {
+    // Exit: resources that the role opened before the error would keep the process alive without doing any work.
+    return begin('failed', describeError(error));
+  }
+  const address = running.find((role) => role.address)?.address;
+  log.info({ address, startMs: Math.round(performance.now()) }, 'role.ready');
+  tellLauncher({ kind: 'ready', ...(address ? { address } : {}) });
+  reportKuafu();
+  const addresses = nuwaOf(roles, configs, running);
+  if (security) machine?.renewBy(renewThroughNuwa({ cluster, nuwa: addresses, creator, identity: security.identity, log }));
+  // The launcher of a local cluster renews its tokens.
+  if (given && !process.env.FEITIAN_LAUNCH_ID)
+    keepTokenFresh({ file: given.identityFile, cluster, nuwa: addresses, creator, identity: security!.identity, log });
+  metrics = startMetricsEndpoint({
+    ...configs[0]!,
+    listen: configs[0]!.metrics!,
+    nuwa: addresses,
+    client: security && (() => security.followAt(addresses)),
+    role: roles.join('+'),
+    attributes: { version: VERSION, ...clientAddresses(roles, configs) },
+    log,
+  });
+}
+
+/** Does nothing if there is none, or if it has exited. */
+function tellLauncher(message: ProcessMessage): void {
+  if (process.connected) process.send?.(message, () => {});
+}
+
+/** A process that runs a Nuwa server uses that server and the other members of its group. */
+function nuwaOf(roles: readonly string[], configs: RoleConfig[], running: RunningRole[]): string[] {
+  const at = roles.indexOf('nuwa');
+  const own = running[at]?.address;
+  if (configs[0]!.nuwa.length > 0 || !own) return configs[0]!.nuwa;
+  const { id, members = [] } = configs[at]!.nuwaServer ?? {};
+  return [own, ...members.filter((member) => member.id !== id).map(({ address }) => address)];
+}

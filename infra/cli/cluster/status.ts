@@ -1,0 +1,199 @@
+import type { Command } from 'commander';
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { isSameProcess } from '../../../services/base/process.ts';
+import { attachCluster, type ClusterHandle, type ClusterInfo, type ClusterStatus, type ProcessStatus } from '../../cluster/launch.ts';
+import { layoutOf } from '../../cluster/layout.ts';
+import { processName } from '../../cluster/process-run.ts';
+import { readRecord } from '../../cluster/record.ts';
+import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
+import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
+import { asTyped } from '../../terminal/action.ts';
+import { describeArchive, readArchive } from '../backup/archive-view.ts';
+import { inCluster, type Membership } from '../../connect/cluster.ts';
+import { colors as pc } from '../../terminal/colors.ts';
+import { commandIdentity } from '../../connect/identity.ts';
+import { describeMissingProcesses, describeSilent, silentProcesses } from './missing-processes.ts';
+import { describeMissingServices } from '../dayu/missing-services.ts';
+import { asAddress, callingServers } from '../nuwa/nuwa-verb.ts';
+import { askGroup, type GroupView, viewAsJson, viewOf } from '../../connect/nuwa-group.ts';
+import { describeStillPaused } from '../backup/paused-view.ts';
+import { shownAddresses } from './shown-addresses.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatMs, formatTime } from '../../terminal/units.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+export function register(program: Command): void {
+  verb(
+    program,
+    'status',
+    'show the processes and addresses of the cluster, and what should run and does not; exit code 1 if it is not running, if its launcher hangs, or if it rejects the key of a process or of this command',
+    'feitian status',
+    'feitian status --json',
+  ).answer(status, page);
+}
+
+async function status({ dir }: VerbOptions) {
+  const cluster = await attachCluster(dir);
+  const { info } = cluster;
+  const now = isWrittenByHand(cluster.dir) ? ELSEWHERE : await askLauncher(cluster);
+  const renewAll = now === ELSEWHERE ? 'feitian key roles, then copy the files to their machines' : 'feitian down, feitian up';
+  const { leftBehind, revokedIssuer } = await import('../zhongkui/issuer-guard.ts');
+  const { ADMIN } = await import('../../../services/zhongkui/client.ts');
+  const revoked = await revokedIssuer(layoutOf(dir).keys, Date.now());
+  if (revoked !== undefined) {
+    process.stderr.write(
+      `feitian: the issuer's key ${revoked} is revoked, so processes refuse each other's calls. To repair it: feitian key rotate issuer, ${renewAll}\n`,
+    );
+    process.exitCode = 1;
+  }
+  const processes = info.processes.map(({ role, node, instance }) => `service/${processName(role, node ?? instance)}`);
+  for (const { name, fromMs, because } of await leftBehind(layoutOf(dir).keys, Date.now(), [ADMIN, ...processes])) {
+    const since = fromMs > 0 ? ` since ${formatTime(fromMs)}` : '';
+    const isOwn = name === ADMIN || name.startsWith('service/');
+    process.stderr.write(
+      `feitian: ${name} is refused everywhere${since}: ${because}. To get a new token: ${isOwn ? renewAll : `feitian key grant ${name.replace(/^user\//, '')} …`}\n`,
+    );
+    if (name.startsWith('service/')) process.exitCode = 1;
+  }
+  const group = await nuwaGroup(info);
+  // Without a launcher to ask, the cluster counts as running if its Nuwa servers have a leader.
+  if (group.refusal !== undefined || (now === ELSEWHERE && group.leader === undefined)) process.exitCode = 1;
+  const archive = await readArchive(cluster.dir);
+  const known = group.leader === undefined || group.refusal !== undefined ? undefined : await askCluster(dir, now);
+  const paused = await describeStillPaused(cluster.dir);
+  return {
+    ...info,
+    ...(paused.length > 0 ? { paused } : {}),
+    nuwa: { ...info.nuwa, ...viewAsJson(group) },
+    archive,
+    dir: cluster.dir,
+    ...now,
+    ...known,
+  };
+}
+
+/** `registered`: only for a cluster without a launcher. */
+async function askCluster(dir: string, now: typeof ELSEWHERE): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
+  const unknown = (what: string) => (error: unknown) =>
+    hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
+  const ask = async (member: Membership) => {
+    const registered = await registeredProcesses(member.nuwa);
+    const silent = silentProcesses(now.processes, registered);
+    for (const each of silent) each.state = 'silent';
+    const ofProcesses = now === ELSEWHERE ? await describeMissingProcesses(member, registered) : silent.map(describeSilent);
+    const hasMaster = registered.some(({ roles }) => roles.includes('dayu-master'));
+    const ofServices = hasMaster ? await describeMissingServices(member, dir).catch(unknown('the services')) : [];
+    return { ...(now === ELSEWHERE ? { registered } : {}), missing: [...ofProcesses, ...ofServices] };
+  };
+  return await inCluster(dir, ask).catch((error) => ({ missing: unknown('the processes')(error) }));
+}
+
+/** `cluster.json` is for a cluster that `up` did not start, so only its services can be asked. */
+const ELSEWHERE: Pick<ClusterStatus, 'state' | 'processes'> = { state: 'elsewhere', processes: [] };
+
+async function askLauncher(cluster: ClusterHandle): Promise<Pick<ClusterStatus, 'state' | 'processes'>> {
+  try {
+    return await cluster.status();
+  } catch (error) {
+    if (!hasCode(error, 'NotRunning', 'LauncherHangs')) throw error;
+    process.stderr.write(`feitian: ${messageOf(error)}\n`);
+    process.exitCode = 1;
+    return await withoutLauncher(cluster.dir, cluster.info);
+  }
+}
+
+/** Servers can run without having a leader, so ask them. The timeout is short, because a hanging server must not delay this command. */
+const NUWA_MS_MAX = 1_000;
+
+async function nuwaGroup(info: ClusterInfo): Promise<GroupView> {
+  const { nuwa } = info;
+  return callingServers(await commandIdentity(info), async (kuafu) =>
+    viewOf(
+      await askGroup(
+        kuafu,
+        nuwa.kuafu.map((address) => asAddress(address)),
+        NUWA_MS_MAX,
+      ),
+    ),
+  );
+}
+
+/** The cluster keeps working when its launcher is dead, but processes that crash are not restarted. */
+async function withoutLauncher(dir: string, info: ClusterInfo): Promise<Pick<ClusterStatus, 'state' | 'processes'>> {
+  const started = (await readRecord(layoutOf(dir).recordFile))?.processes ?? [];
+  const processes = info.processes.map(async ({ role, node, instance, pid, log }) => {
+    const known = started.find((each) => each.pid === pid);
+    const alive = known !== undefined && (await isSameProcess(pid, known.startTime));
+    return {
+      role,
+      node,
+      instance,
+      pid: alive ? pid : undefined,
+      state: alive ? 'unsupervised' : 'ended',
+      restarts: 0,
+      log,
+    };
+  });
+  return { state: 'unsupervised', processes: await Promise.all(processes) };
+}
+
+const COLUMNS = ['role', 'node', right('pid'), { title: 'state', coloured: true }, right('up'), right('restarts'), 'log'] as const;
+
+const FENCED = 'of jobs run as users of their own; those of services run as the user of the cluster';
+const NOT_FENCED =
+  'of jobs and services run as the user of the cluster, and can read its keys and its files; see: feitian up --help (--fence)';
+
+const PROCESSES_UNKNOWN = 'unknown, because only Nuwa can list them for a cluster that "feitian up" has not started';
+
+function registeredTable(processes: readonly RegisteredProcess[]): string {
+  return renderTable(
+    ['roles', 'node', 'machine', right('pid'), 'version', right('registered for')],
+    processes.map(({ roles, node = '', host = '?', pid, version = '?', sinceMs }) => [
+      ...[roles.join(' '), node, host, `${pid ?? '?'}`, version],
+      formatMs(Math.max(0, Date.now() - sinceMs)),
+    ]),
+  );
+}
+
+function page(info: Awaited<ReturnType<typeof status>>): string {
+  const rows = info.processes.map((process) => [
+    process.role,
+    process.node ?? process.instance ?? '',
+    `${process.pid ?? '-'}`,
+    colour(process),
+    process.uptimeMs === undefined ? '' : formatMs(process.uptimeMs),
+    `${process.restarts}`,
+    process.log,
+  ]);
+  const places: [string, string | undefined][] = [
+    ['Web UI', info.temporal.ui],
+    ['Temporal', `${info.temporal.address} (namespace ${info.temporal.namespace})`],
+    ['Postgres', info.postgres.url.replace(/:[^:@/]*@/, '@')],
+    ['Nuwa', `${info.nuwa.kuafu.join(', ')}; ${leaderOf(info.nuwa)}`],
+    ['ZooKeeper', info.nuwa.zookeeper.join(',') || undefined],
+    ...shownAddresses(info).map(({ label, text }): [string, string] => [label, text]),
+    ['Grafana', info.grafana],
+    ['Prometheus', info.prometheus],
+    ['Alerts', info.alertmanager],
+    ['admin key', info.admin.keyFile],
+    info.state === 'elsewhere'
+      ? ['processes', info.registered ? undefined : PROCESSES_UNKNOWN]
+      : ['programs', info.fence ? FENCED : NOT_FENCED],
+    ['archive', info.archive && describeArchive(info.archive)],
+  ];
+  const addresses = places.filter(([, place]) => place !== undefined).map(([what, place]) => `${what.padEnd(10)} ${place}`);
+  const table = info.state === 'elsewhere' ? info.registered && registeredTable(info.registered) : renderTable(COLUMNS, rows);
+  const missing = [...(info.missing ?? []), ...(info.paused ?? [])].map((line) => pc.yellow(asTyped(line)));
+  return [table, addresses.join('\n'), missing.join('\n')].filter(Boolean).join('\n\n');
+}
+
+function leaderOf({ leader, term, servers, refusal }: ReturnType<typeof viewAsJson>): string {
+  if (refusal !== undefined) return pc.red(`status unknown, because this command is refused: ${refusal}`);
+  const silent = servers.filter(({ state }) => state === 'silent').map(({ id }) => id);
+  const who = leader === null ? pc.red('no leader') : `${leader} leads in term ${term}`;
+  return silent.length > 0 ? `${who}; ${pc.yellow(`no answer from ${silent.join(', ')}`)}` : who;
+}
+
+function colour({ state }: ProcessStatus): string {
+  return state === 'ready' ? pc.green(state) : pc.yellow(state);
+}

@@ -1,0 +1,267 @@
+import { dirname, resolve } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { readRestored } from '../../backup/restored-file.ts';
+import { TAKE_OVER_STEP } from '../../cluster/events.ts';
+import { PARTS, type PartName } from '../../cluster/judge-parts.ts';
+import { type ClusterInfo, type StartOptions, type Step, startCluster } from '../../cluster/launch.ts';
+import { SHOWN_ENDPOINTS } from '../../settings.ts';
+import { localClusterUnit, type Unit } from '../../systemd/units.ts';
+import { asTyped, print, printJson, UsageError } from '../../terminal/action.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { colors as pc } from '../../terminal/colors.ts';
+import { findCluster } from '../../connect/find-cluster.ts';
+import { describeMissingServices } from '../dayu/missing-services.ts';
+import { describeStillPaused } from '../backup/paused-view.ts';
+import { shownAddresses } from './shown-addresses.ts';
+import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemdOptions } from './systemd.ts';
+import { formatMs } from '../../terminal/units.ts';
+import { DIRECTORY_DEFAULT, makingVerb, type Verb, type VerbOptions } from '../shared/verb.ts';
+
+/** Besides these, `<role>Port` of each role with an address for people. */
+interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, number | undefined> {
+  name?: string;
+  nodes?: number;
+  racks?: number;
+  disks?: number | string[];
+  cpuPerNode?: number;
+  memoryPerNode?: number;
+  postgresPort?: number;
+  temporalPort?: number;
+  uiPort?: number;
+  nuwaServers?: '1' | '3' | '5';
+  nuwaPort?: number;
+  zookeeperPort?: number;
+  prometheusPort?: number;
+  grafanaPort?: number;
+  monitoring: boolean;
+  tls?: true;
+  requireSubmitter?: true;
+  fence?: true;
+  ecsBridge?: true;
+  sharedDirectory?: string[];
+  together?: true;
+  accept: PartName[];
+}
+
+const NOT_TAKEN_OVER =
+  'the cluster goes on as it was, without a launcher. If `up` fails again, `down` and `up` start it anew, with a gap for its users';
+
+const NUWA_SERVERS = { 1: 1, 3: 3, 5: 5 } as const;
+
+export function register(program: Command): void {
+  const command: Verb = makingVerb(
+    program,
+    'up',
+    'start a local cluster in the background, and return when it is ready',
+    'feitian up',
+    'feitian up --nodes 6 --racks 3 --ui-port 8233',
+  )
+    .option('--name <name>', 'name of the cluster, as in pangu://<name>/; cannot be changed later (default: local)')
+    .option(
+      '--nodes <count>',
+      'number of simulated machines, set at the first start; later, feitian dayu expand and shrink change it (default: 4)',
+      wholeNumber,
+    )
+    .option('--racks <count>', 'number of racks (default: 2)', wholeNumber)
+    .option(
+      '--disks <count or directories>',
+      'disks per node: a count, or directories separated by commas, one per disk (default: the existing disks, or one)',
+      countOrDirectories,
+    )
+    .option(
+      '--cpu-per-node <count>',
+      'CPUs that each node offers for containers (default: the CPUs of this machine, divided by the nodes)',
+      positive,
+    )
+    .option(
+      '--memory-per-node <MiB>',
+      'MiB of memory that each node offers for containers (default: half the memory of this machine, divided by the nodes)',
+      wholeNumber,
+    )
+    .option('--postgres-port <port>', 'port of Postgres (default: a free one)', wholeNumber)
+    .option('--temporal-port <port>', 'port of Temporal (default: a free one)', wholeNumber)
+    .option('--ui-port <port>', "port of Temporal's Web UI (default: a free one)", wholeNumber)
+    .addOption(
+      new Option('--nuwa-servers <count>', 'number of Nuwa servers; cannot be changed later (default: 3)').choices(['1', '3', '5']),
+    )
+    .option('--nuwa-port <port>', 'port of the first Nuwa server (default: a free one)', wholeNumber)
+    .option('--zookeeper-port <port>', 'port for ZooKeeper clients (default: a free one)', wholeNumber)
+    .option('--prometheus-port <port>', 'port of Prometheus (default: a free one)', wholeNumber)
+    .option('--grafana-port <port>', 'port of Grafana (default: a free one)', wholeNumber)
+    .option('--no-monitoring', 'do not start Prometheus, Alertmanager and Grafana (default: start those that are on PATH)')
+    .option('--tls', 'use TLS between the processes; cannot be changed later')
+    .option(
+      '--require-submitter',
+      'jobs must name their submitter, and may only use inputs and outputs that this user may access (programs are not sandboxed); needed at each start',
+    )
+    .option('--fence', 'run the programs of jobs as users of their own, which cannot read the keys; needs root, at each start')
+    .option('--ecs-bridge', 'give this computer a route to the addresses of machines, 10.99.0.0/16; needs root, at each start')
+    .option(
+      '--shared-directory <directory>',
+      'directory of this machine whose files jobs may use, as file:///…; repeat for each; needed at each start',
+      (text: string, before: string[] = []) => [...before, resolve(text)],
+    )
+    .option('--together', 'run all masters in one process, and all roles of a node in one: starts faster and needs less memory')
+    .addOption(
+      new Option(
+        '--accept <part...>',
+        'continue although this part is missing, outdated or from another cluster; `up` says when this is needed and what is lost',
+      )
+        .choices(PARTS)
+        .default([], 'none'),
+    )
+    .addHelpText('after', '\nFEITIAN_DATABASE_URL and TEMPORAL_ADDRESS select existing servers instead of starting new ones.')
+    .answer((flags: Flags) => (flags.systemd ? printOrInstall(unitFor(command, flags), flags) : up(flags)));
+  withSystemdOptions(command);
+  for (const { name, endpoint } of SHOWN_ENDPOINTS)
+    command.option(`--${name}-port <port>`, `port of ${endpoint.name}, for ${endpoint.clients} (default: a free one)`, wholeNumber);
+}
+
+/** Starts the cluster with the options that were typed. */
+function unitFor(command: Command, flags: Flags): Unit {
+  const dir = resolve(flags.dir);
+  const typed = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
+  if (flags.accept.length > 0) throw new UsageError('--accept is for one start, and must not be in a unit');
+  const options = typed.flatMap((option): string[] => {
+    const [flag, value] = [option.long!, command.getOptionValue(option.attributeName())];
+    if (['--systemd', '--install', '--json', '--dir'].includes(flag)) return [];
+    if (typeof value === 'boolean') return [flag];
+    return flag === '--shared-directory' ? value.flatMap((each: string) => [flag, each]) : [flag, String(value)];
+  });
+  const facts = unitFacts(
+    flags,
+    [dir, ...(Array.isArray(flags.disks) ? flags.disks : [])],
+    ['FEITIAN_DATABASE_URL', 'FEITIAN_TEMPORAL_UI'],
+  );
+  warnOfOwners(facts.user, [dir], []);
+  return localClusterUnit(flags.name ?? 'local', dir, [...options, '--dir', dir], facts);
+}
+
+async function up(flags: Flags): Promise<void> {
+  if (flags.ecsBridge) await (await import('../../../services/ecs/bridge/bridge.ts')).assertCanBridge();
+  const startedMs = performance.now();
+  const interrupted = new AbortController();
+  let isTakingOver = false;
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.once(signal, () => {
+      if (!isTakingOver) console.error('stopping what was started …');
+      interrupted.abort();
+    });
+  }
+  // With --json, text for people goes to standard error, so that standard output is only JSON.
+  const say = flags.json ? console.error : print;
+  const above = findCluster(DIRECTORY_DEFAULT);
+  if (flags.dir === DIRECTORY_DEFAULT && above !== DIRECTORY_DEFAULT)
+    console.error(
+      `feitian: this is another cluster than the one in ${above}; commands in this directory use the new one. To use the other, run them in ${dirname(above)}`,
+    );
+  const options: StartOptions = {
+    dir: flags.dir,
+    name: flags.name,
+    nodes: flags.nodes,
+    racks: Math.min(flags.racks ?? 2, flags.nodes ?? 4),
+    disks: flags.disks,
+    nuwaServers: flags.nuwaServers && NUWA_SERVERS[flags.nuwaServers],
+    cpuPerNode: flags.cpuPerNode,
+    memoryMiBPerNode: flags.memoryPerNode,
+    ports: {
+      postgres: flags.postgresPort,
+      temporal: flags.temporalPort,
+      temporalUi: flags.uiPort,
+      nuwa: flags.nuwaPort,
+      zookeeper: flags.zookeeperPort,
+      prometheus: flags.prometheusPort,
+      grafana: flags.grafanaPort,
+      ...Object.fromEntries(SHOWN_ENDPOINTS.map(({ name }) => [name, flags[`${name}Port`]])),
+    },
+    monitoring: flags.monitoring,
+    tls: flags.tls,
+    requireSubmitter: flags.requireSubmitter,
+    fence: flags.fence,
+    ecsBridge: flags.ecsBridge,
+    sharedDirectories: flags.sharedDirectory,
+    together: flags.together,
+    accept: flags.accept,
+    signal: interrupted.signal,
+    onStep(step) {
+      isTakingOver ||= step.step === TAKE_OVER_STEP;
+      say(stepLine(step));
+    },
+  };
+  try {
+    const cluster = await startCluster(options);
+    const { info } = cluster;
+    if (flags.tls && !info.tls)
+      throw new UsageError(`the cluster in ${cluster.dir} runs without TLS, which cannot be changed; make a new one with --dir`);
+    if (flags.requireSubmitter && !info.requireSubmitter)
+      throw new UsageError(`the cluster in ${cluster.dir} runs without --require-submitter; stop it first with: feitian down`);
+    if (flags.fence && !info.fence)
+      throw new UsageError(`the cluster in ${cluster.dir} runs without --fence; stop it first with: feitian down`);
+    if (flags.ecsBridge && !info.ecsBridge)
+      throw new UsageError(`the cluster in ${cluster.dir} runs without --ecs-bridge; stop it first with: feitian down`);
+    const unshared = flags.sharedDirectory?.find((directory) => !info.sharedDirectories?.includes(directory));
+    if (unshared !== undefined)
+      throw new UsageError(`the cluster in ${cluster.dir} runs without --shared-directory ${unshared}; stop it first with: feitian down`);
+    if (cluster.wasUp) say(`a cluster is already running in ${cluster.dir}`);
+    else say(`ready after ${formatMs(performance.now() - startedMs)}`);
+    if (flags.json) printJson(info);
+    else say(addresses(info, cluster.dir));
+    if (info.router && (await readRestored(cluster.dir))) await tellMissingServices(cluster.dir);
+    for (const line of await describeStillPaused(cluster.dir)) console.error(asTyped(`feitian: ${line}`));
+    process.exit(0);
+  } catch (error) {
+    if (isTakingOver && hasCode(error, 'StartFailed')) console.error(`feitian: ${NOT_TAKEN_OVER}`);
+    if (!interrupted.signal.aborted) throw error;
+    console.error(isTakingOver ? 'stopped; the cluster goes on without a launcher' : 'stopped; nothing is left running');
+    process.exit(130); // the exit code of a shell after Ctrl-C
+  }
+}
+
+/** A restored cluster starts no service by itself, because the original may still run it. */
+async function tellMissingServices(dir: string): Promise<void> {
+  const lines = await inCluster(dir, (member) => describeMissingServices(member, dir)).catch((error) => [
+    `services may not run; see feitian status: ${messageOf(error)}`,
+  ]);
+  for (const line of lines) console.error(`feitian: ${line}`);
+}
+
+export function stepLine({ step, ms, detail, leftOut }: Step): string {
+  if (leftOut) return `  ${pc.yellow('–')} ${step.padEnd(18)} ${''.padStart(7)}  ${pc.dim(detail ?? '')}`;
+  return `  ${pc.green('✓')} ${step.padEnd(18)} ${formatMs(ms).padStart(7)}${detail ? `  ${pc.dim(detail)}` : ''}`;
+}
+
+function addresses(info: ClusterInfo, dir: string): string {
+  const { name, temporal, nuwa, nodes, grafana, prometheus, alertmanager } = info;
+  const racks = new Set(nodes.map(({ rack }) => rack)).size;
+  return [
+    `  cluster   ${name}: ${count(nodes.length, 'node')} in ${count(racks, 'rack')}, in ${dir}`,
+    ...(temporal.ui ? [`  Web UI    ${pc.cyan(temporal.ui)}`] : []),
+    `  Temporal  ${temporal.address}, namespace ${temporal.namespace}`,
+    ...(nuwa.zookeeper.length > 0 ? [`  ZooKeeper ${nuwa.zookeeper.join(',')}`] : []),
+    ...shownAddresses(info).map(({ label, text }) => `  ${label.padEnd(9)} ${pc.cyan(text)}`),
+    ...(grafana ? [`  Grafana   ${pc.cyan(grafana)}`] : []),
+    ...(prometheus ? [`  Metrics   ${pc.cyan(prometheus)} (Prometheus)`] : []),
+    ...(alertmanager ? [`  Alerts    ${pc.cyan(alertmanager)} (Alertmanager)`] : []),
+  ].join('\n');
+}
+
+const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
+
+function wholeNumber(text: string): number {
+  const number = Number(text);
+  if (!Number.isInteger(number) || number < 1) throw new InvalidArgumentError('Must be a whole number above 0.');
+  return number;
+}
+
+/** Resolves paths here, because the launcher may run in another directory. */
+function countOrDirectories(text: string): number | string[] {
+  if (/^\d+$/.test(text)) return wholeNumber(text);
+  return text.split(',').map((part) => resolve(part.trim()));
+}
+
+function positive(text: string): number {
+  const number = Number(text);
+  if (!(number > 0)) throw new InvalidArgumentError('Must be a number above 0.');
+  return number;
+}

@@ -1,0 +1,68 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import { describeProblems, type Problem } from '../../../services/base/problems.ts';
+import { parseExpand, parseShrink } from '../../../services/dayu/core/nodes-documents.ts';
+import { type ExpandDocument, NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { NODES_WORK } from '../shared/long-work.ts';
+import { type StartOptions, shortId, startAndFollow, startWorkflow, withFollowing } from '../../temporal/start-workflow.ts';
+import { userName } from '../shared/user-name.ts';
+import { type Verb, verb } from '../shared/verb.ts';
+import { registerUpgrade } from './dayu-upgrade.ts';
+
+type NodesOptions = StartOptions & { user: string };
+
+/** `feitian dayu expand`, `shrink` and `upgrade`. */
+export function registerNodeVerbs(dayu: Command): void {
+  registerUpgrade(dayu);
+  const expand = verb(
+    dayu,
+    'expand',
+    'add nodes to the cluster; they get a share of its data and work',
+    'feitian dayu expand --nodes node-5:rack-a,node-6:rack-b --watch',
+  )
+    .requiredOption('--nodes <id:rack,…>', 'the new nodes, each with its rack', nodesWithRacks)
+    .option('--no-balance', 'do not move existing replicas to the new nodes; they only get new data');
+  shared(expand).answer(({ nodes, user, balance, ...options }: NodesOptions & { nodes: ExpandDocument['nodes']; balance: boolean }) => {
+    const document = { nodes, user, balance };
+    return run(NODES_WORKFLOWS.expand, shortId('expand', nodes[0]!.id), document, parseExpand(document), options);
+  });
+
+  const shrink = verb(
+    dayu,
+    'shrink <node...>',
+    'remove nodes from the cluster: their data is copied elsewhere first, and their work ends or moves to other nodes',
+    'feitian dayu shrink node-5 --watch',
+  );
+  shared(shrink).answer((nodes: string[], { user, ...options }: NodesOptions) => {
+    const document = { nodes, user };
+    return run(NODES_WORKFLOWS.shrink, shortId('shrink', nodes[0]!), document, parseShrink(document), options);
+  });
+}
+
+function shared(command: Verb): Verb {
+  return withFollowing(
+    command
+      .option('--user <name>', 'user name to record', userName())
+      .option('--id <id>', 'workflow id (default: the operation, the first node and a short random id)'),
+  );
+}
+
+function nodesWithRacks(text: string): ExpandDocument['nodes'] {
+  return text.split(',').map((part) => {
+    const [id, rack, more] = part.split(':');
+    if (!id || !rack || more !== undefined) throw new InvalidArgumentError(`${part} is not <node>:<rack>.`);
+    return { id, rack };
+  });
+}
+
+/** Starts the workflow and follows it. `parsed` only validates the document, which is sent as it was given. */
+async function run(
+  type: string,
+  defaultId: string,
+  document: object,
+  parsed: { ok: true } | { ok: false; problems: Problem[] },
+  options: StartOptions,
+): Promise<void> {
+  if (!parsed.ok) throw new UsageError(describeProblems(parsed.problems));
+  await startAndFollow(options, (client) => startWorkflow(client, type, options.id ?? defaultId, document), NODES_WORK);
+}

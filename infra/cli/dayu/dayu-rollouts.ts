@@ -1,0 +1,360 @@
+import type { Client } from '@temporalio/client';
+import { type Command, InvalidArgumentError } from 'commander';
+import { newId } from '../../../services/base/ids.ts';
+import {
+  type Application,
+  DayuError,
+  type HistoryEntry,
+  type RemovalDocument,
+  type RolloutDocument,
+  type RolloutProgress,
+  type RolloutRecord,
+  type RolloutResult,
+} from '../../../services/dayu/contract.ts';
+import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
+import { isRunning, runStatus } from '../../temporal/running-workflows.ts';
+import { startRollout } from '../../temporal/start-rollout.ts';
+import { print, printJson, SilentFailure, say, UsageError } from '../../terminal/action.ts';
+import { duration, list } from '../shared/arguments.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { dayuMasterOf } from '../../connect/dayu.ts';
+import { followProgress, sendUpdate } from '../../temporal/follow-workflow.ts';
+import { needs } from '../shared/needs.ts';
+import { newRolloutId, type RolloutFlags, readRolloutDocument, rolloutDocument } from './rollout-document.ts';
+import { describeRollout, rolloutTable } from './rollout-view.ts';
+import { type RuleFlags, readRulesDocument, rulesDocument, setRules } from './scaling-rules.ts';
+import { type Following, type StartOptions, startAndFollow, startWorkflow, tellEnd, withFollowing } from '../../temporal/start-workflow.ts';
+import { onTemporal, withTemporal } from '../../connect/temporal.ts';
+import { quantity } from '../../terminal/units.ts';
+import { userName } from '../shared/user-name.ts';
+import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import { watchRollout } from './watch-rollout.ts';
+import { registerTrafficVerbs } from './dayu-traffic.ts';
+
+const REMOVAL_WORKFLOW_TYPE = 'dayuRemove';
+
+type UserOptions = StartOptions & { user?: string };
+type DeployOptions = StartOptions & RolloutFlags & { set?: Record<string, string> };
+
+/** The commands that start, show and control rollouts, and those that split traffic between versions. */
+export function registerRolloutVerbs(dayu: Command): void {
+  registerTrafficVerbs(dayu);
+  startVerb(
+    dayu,
+    'deploy <application> [version]',
+    'roll a version out to the nodes, wave by wave; or `deploy <file>`: start the rollout that a document describes (- is standard input)',
+    'feitian dayu deploy hello 2.0.0 --watch',
+    'feitian dayu deploy hello 2.0.0 --nodes node-1,node-2 --bake 30s --approval',
+    'feitian dayu deploy infra/examples/hello-rollout.json --wait',
+  )
+    .option('--nodes <a,b>', 'roll out to these nodes (default: where it runs, or all nodes when it runs nowhere)', list)
+    .option('--racks <a,b>', 'roll out to all nodes of these racks', list)
+    .option('--canary <n>', 'number of nodes in the first wave; 0 skips it (default: 1)', number)
+    .option('--wave-size <n|%>', 'number or percentage of nodes in each later wave (default: 50%)', count)
+    .option('--max-unavailable <n|%>', 'how many nodes may be without a healthy instance at the same time (default: 1)', count)
+    .option('--bake <time>', 'how long each wave must stay healthy, such as 10s or 2m (default: 10s)', duration)
+    .option('--healthy-within <time>', 'how long an instance may take to become healthy (default: 30s)', duration)
+    .option('--health <path>', 'new instances must answer it with 200 to 299; "none" judges no answers (default: / must not answer 5xx)')
+    .option('--traffic <%,%>', 'shares of the requests that the canary gets, each for the time of --bake, such as 10%,50%', list)
+    .option('--approval', 'wait for `feitian dayu approve` after the canary')
+    .option('--on-failure <what>', 'rollback, or pause to let you decide (default: rollback)')
+    .option('--set <KEY=VALUE>', 'change the configuration first; can be repeated', assignment)
+    .answer(async (name: string, version: string | undefined, options: DeployOptions) => {
+      const document = version === undefined ? await readRolloutDocument(name, options) : rolloutDocument(name, version, options);
+      const { set } = options;
+      if (set) {
+        const user = options.user ?? document.user ?? 'default';
+        await inCluster(options.dir, (member) => dayuMasterOf(member).configure({ application: document.application, values: set, user }));
+      }
+      await start(document, options);
+    });
+
+  startVerb(
+    dayu,
+    'scale <application> [counts...]',
+    'change how many instances run in the cluster: a number for all roles, or ROLE=NUMBER for some; or have a rule change it: --rule, or `scale <file>`',
+    'feitian dayu scale shop 3',
+    'feitian dayu scale shop web=5 worker=2 --wait',
+    'feitian dayu scale shop --rule requests --target 20 --min 0 --max 10',
+    'feitian dayu scale shop --rule none',
+  )
+    .option(
+      '--rule <what>',
+      'scale by requests (under way), rate (requests a second), cpu (percent of its share) or files; none ends the rule',
+    )
+    .option('--target <n>', 'how many of them each instance should have', number)
+    .option('--min <n>', 'at least so many instances; 0 ends all when there is nothing to do (default: 1)', number)
+    .option('--max <n>', 'at most so many instances', number)
+    .option('--pattern <pattern>', 'for files: those in Pangu that wait, such as /inbox/*')
+    .option('--calm <time>', 'instances end when fewer have been enough for this time (default: 5m)', duration)
+    .option('--role <role>', 'only this role gets the rule')
+    .hook('preAction', needs('--rule', '--target', '--min', '--max', '--pattern', '--calm', '--role'))
+    .answer(async (application: string, counts: string[], options: UserOptions & RuleFlags & { role?: string }) => {
+      if (counts.length === 0 && options.rule === undefined) return await setRules(await readRulesDocument(application), options);
+      const { roles, versions: _versions, scaling = {}, ...runs } = await running(application, options);
+      if (options.rule !== undefined) {
+        if (counts.length > 0) throw new UsageError('give either numbers or a rule');
+        return await setRules(rulesDocument(application, options.role === undefined ? roles : [options.role], options), options);
+      }
+      const instances = parseCounts(counts, roles);
+      await endRules(
+        application,
+        Object.keys(scaling).filter((role) => Object.hasOwn(instances, role)),
+        options,
+      );
+      // Scaling does not restart the instances that stay, so all nodes can change at once.
+      await start({ ...atOnce(application, runs, options), instances }, options);
+    });
+
+  startVerb(
+    dayu,
+    'stop <application>',
+    'end all instances of a service; what runs where, its releases and configuration stay',
+    'feitian dayu stop hello --wait',
+  ).answer(async (application: string, options: UserOptions) => {
+    const { version } = await running(application, options);
+    await start({ ...atOnce(application, { version }, options), stop: true }, options);
+  });
+
+  startVerb(dayu, 'start <application>', 'start the instances again that `stop` has ended', 'feitian dayu start hello --wait').answer(
+    async (application: string, options: UserOptions) => {
+      const { roles: _roles, scaling: _scaling, versions, ...runs } = await running(application, options);
+      if (versions.length > 1)
+        throw new Error(`${application} has nodes with ${versions.join(' and ')}; deploy the version that all of them should run`);
+      await start(atOnce(application, runs, options), options);
+    },
+  );
+
+  startVerb(
+    dayu,
+    'restart <application>',
+    'start all instances of a service anew, wave by wave, with the newest configuration',
+    'feitian dayu restart hello --watch',
+  ).answer(async (application: string, options: UserOptions) => {
+    const { version } = await running(application, options);
+    const flags = { canary: 0, bake: 0, user: options.user };
+    await start({ ...rolloutDocument(application, version, flags), restart: true }, options);
+  });
+
+  startVerb(
+    dayu,
+    'rollback <application>',
+    'undo the running rollout; when none runs, roll out the previous version with the settings that it had. Secrets and addresses stay',
+    'feitian dayu rollback hello --watch',
+    'feitian dayu rollback hello --to 1.0.0',
+  )
+    .option('--to <version>', 'roll back to this version')
+    .answer(async (application: string, options: UserOptions & { to?: string }) => {
+      const { state, entries } = await inCluster(options.dir, async (member) => {
+        const master = dayuMasterOf(member);
+        return { state: await master.application({ application }), ...(await master.history({ application, limit: 1_000 })) };
+      });
+      const { rollout } = state;
+      if (rollout?.state === 'running' && options.to === undefined && (await stillRuns(rollout, options))) {
+        say('the nodes return to the version, settings and secrets that they had before this rollout');
+        return await tell(application, 'rollback', options);
+      }
+      if (options.to === undefined && rollout?.state === 'rolledBack' && !isAutomatic(rollout))
+        throw new DayuError(
+          'UnknownVersion',
+          `the last rollout of ${application}, to ${rollout.version}, was already rolled back; to go further back, name a version with --to`,
+        );
+      const version = options.to ?? versionBefore(state, entries);
+      // No health check: a rollback must work even while every version answers with errors.
+      const document = rolloutDocument(application, version, { user: options.user, health: 'none' });
+      const request = { application, version, user: document.user ?? 'default' };
+      const { configuration, changes } = await inCluster(options.dir, (member) => dayuMasterOf(member).prepareRollback(request));
+      if (changes.length > 0) say([`${application} returns to ${version}:`, ...changes].join('\n  '));
+      await start({ ...document, configuration }, options);
+    });
+
+  verb(
+    dayu,
+    'watch <application>',
+    'show the running or last rollout until it has ended; exit code 1 if it failed',
+    'feitian dayu watch hello',
+  ).answer(async (application: string, options: VerbOptions) => {
+    const { rollout } = await inCluster(options.dir, (member) => dayuMasterOf(member).application({ application }));
+    if (!rollout) throw new Error(`${application} has no rollout yet; start one with: feitian dayu deploy ${application} <version>`);
+    await withTemporal(options.dir, async (client, cluster) => {
+      const { workflowId, runId } = rollout;
+      if ((await runStatus(client, workflowId, runId)) === undefined) return tellStored(rollout, options);
+      const handle = client.workflow.getHandle(workflowId, runId);
+      await ROLLOUT.untilEnd(handle, { id: workflowId }, { ...options, watch: true }, { client, cluster });
+    });
+  });
+
+  verb(
+    dayu,
+    'remove <application>',
+    'stop a service on all its nodes; its releases and configuration stay, so it can be deployed again',
+    'feitian dayu remove hello',
+  )
+    .option('--user <name>', 'user name to record', userName())
+    .run(onTemporal, async ({ client, cluster }, application: string, { user, ...options }: VerbOptions & { user: string }) => {
+      const document: RemovalDocument = { application, user };
+      const id = newId(`remove-${application}`);
+      const handle = await startWorkflow(client, REMOVAL_WORKFLOW_TYPE, id, document, { staticSummary: application });
+      await ROLLOUT.untilEnd(handle, { id }, options, { client, cluster });
+    });
+
+  const words = {
+    pause: 'start no further nodes of the running rollout',
+    resume: 'continue after a pause; failed nodes are tried again',
+    approve: 'accept the canary and continue with the other waves',
+    abort: 'stop the running rollout and leave the nodes as they are',
+  } as const;
+  for (const [word, description] of Object.entries(words))
+    verb(dayu, `${word} <application>`, description, `feitian dayu ${word} hello`).answer((application: string, options: VerbOptions) =>
+      tell(application, word, options),
+    );
+}
+
+function startVerb(dayu: Command, usage: string, description: string, ...examples: string[]): Verb {
+  return withFollowing(
+    verb(dayu, usage, description, ...examples)
+      .option('--id <id>', 'workflow id (default: rollout-<application>-<short random id>)')
+      .option('--user <name>', 'user name to record', userName()),
+  );
+}
+
+const ROLLOUT: Following = {
+  untilEnd: tellEnd<RolloutProgress, RolloutResult>({
+    watch: watchRollout,
+    describe: ({ progress, result }) => {
+      const table = progress && Object.keys(progress.nodes).length > 0 ? [rolloutTable(progress)] : [];
+      if (!result) return table[0];
+      const { outcome, nodes, reason } = result;
+      return [...table, `${outcome}: ${quantity(Object.keys(nodes).length, 'node')}${reason ? ` (${reason})` : ''}`].join('\n');
+    },
+  }),
+  // A faulty document fails during planning. Once planning has succeeded, the rollout continues without this command.
+  hasEndedEarly: (handle) => followProgress<RolloutProgress>(handle, ({ phase }) => phase !== 'planning' && phase !== 'failed'),
+};
+
+const start = (document: RolloutDocument, options: StartOptions): Promise<void> =>
+  startAndFollow(options, (client) => startOnce(client, options.id ?? newRolloutId(document.application), document), ROLLOUT);
+
+async function startOnce(client: Client, workflowId: string, document: RolloutDocument) {
+  try {
+    return await startRollout(client, workflowId, document);
+  } catch (error) {
+    if ((error as Error).name !== 'WorkflowExecutionAlreadyStartedError') throw error;
+    throw new Error(`a rollout with the id ${workflowId} is running; see it with: feitian dayu watch ${document.application}`, {
+      cause: error,
+    });
+  }
+}
+
+/** Prints a rollout from the master's record, for when Temporal has already deleted its workflow. */
+function tellStored(rollout: RolloutRecord, { json }: VerbOptions): void {
+  if (json) printJson(rollout);
+  else print(describeRollout(rollout, Date.now()));
+  if (rollout.state === 'failed' || rollout.state === 'running') throw new SilentFailure();
+}
+
+/** The master records a rollout as running until its workflow reports the end. A terminated workflow never reports it, so ask Temporal. */
+function stillRuns({ workflowId, runId }: RolloutRecord, { dir }: VerbOptions): Promise<boolean> {
+  return withTemporal(dir, (client) => isRunning(client, workflowId, runId));
+}
+
+/** Sends an update to the running rollout. */
+async function tell(application: string, update: string, options: StartOptions): Promise<void> {
+  const { rollout } = await inCluster(options.dir, (member) => dayuMasterOf(member).application({ application }));
+  if (rollout?.state !== 'running')
+    throw new Error(`no rollout of ${application} is running; see the last one with: feitian dayu status ${application}`);
+  const { workflowId, runId } = rollout;
+  if (!(await stillRuns(rollout, options)))
+    throw new Error(
+      `the workflow ${workflowId} has ended without finishing the rollout, and left the nodes as they are; to continue, run feitian dayu rollback ${application}, or deploy the version that you want`,
+    );
+  await withTemporal(options.dir, async (client, cluster) => {
+    const handle = client.workflow.getHandle(workflowId, runId);
+    await sendUpdate(handle, update);
+    const told = { id: workflowId, runId, update };
+    if (!options.json) print(`${workflowId}: ${update}`);
+    if (options.watch || options.wait) await ROLLOUT.untilEnd(handle, told, options, { client, cluster });
+    else if (options.json) printJson(told);
+  });
+}
+
+/**
+ * The version to roll back to: the newest successfully deployed version that is not already on all nodes. After a complete rollout that is the
+ * version before it; after a rollout that stopped half way, it is the last good version.
+ */
+export function versionBefore({ application, placements, desired }: Application, entries: readonly HistoryEntry[]): string {
+  const done = entries.flatMap(({ outcome, version }) => (outcome === 'done' && version ? [version] : []));
+  const current = placements.length === 0 && desired ? [desired] : placements;
+  const version = done.find((candidate) => current.some((each) => each.version !== candidate));
+  if (version !== undefined) return version;
+  throw new DayuError(
+    'UnknownVersion',
+    `the history of ${application} has no successful version before the current one; name a version with --to`,
+  );
+}
+
+/** A rollout that changes all nodes at the same time. */
+function atOnce(
+  application: string,
+  runs: { version: string; configuration?: number },
+  { user }: { user?: string | undefined },
+): RolloutDocument {
+  const flags = { canary: 0, waveSize: '100%', maxUnavailable: '100%', bake: 0, user };
+  return { ...rolloutDocument(application, runs.version, flags), ...runs };
+}
+
+/** Removes the autoscaling rules of these roles, which would otherwise soon override a count set by hand. */
+async function endRules(application: string, roles: readonly string[], { dir }: VerbOptions): Promise<void> {
+  if (roles.length === 0) return;
+  const rules = Object.fromEntries(roles.map((role) => [role, null]));
+  await inCluster(dir, (member) => dayuMasterOf(member).setScaling({ application, rules }));
+  process.stderr.write(`feitian: the rule for ${roles.join(' and ')} has ended\n`);
+}
+
+interface Running extends Pick<Application, 'scaling'> {
+  version: string;
+  configuration?: number;
+  roles: string[];
+  /** More than one if a rollout has stopped halfway. */
+  versions: string[];
+}
+
+/** The version that runs now or ran last, with its roles. */
+async function running(application: string, { dir }: VerbOptions): Promise<Running> {
+  const { placements, desired, releases, rollout, scaling } = await inCluster(dir, (member) =>
+    dayuMasterOf(member).application({ application }),
+  );
+  const runs = placements[0] ?? desired;
+  const version = runs?.version ?? rollout?.version;
+  const release = releases.find((each) => each.version === version);
+  if (!release)
+    throw new Error(
+      `${application} does not run yet; start it with: feitian dayu deploy ${application} ${releases[0]?.version ?? '<version>'}`,
+    );
+  const configuration = runs ? { configuration: runs.configuration } : {};
+  const versions = [...new Set(placements.map((placement) => placement.version))];
+  return { version: release.version, ...configuration, roles: Object.keys(release.descriptor.roles), versions, scaling };
+}
+
+function parseCounts(counts: readonly string[], roles: readonly string[]): Record<string, number> {
+  return Object.fromEntries(
+    counts.flatMap((text) => {
+      const [, role, count] = /^(?:([^=]+)=)?(\d+)$/.exec(text) ?? [];
+      if (count === undefined) throw new UsageError(`${text} is neither a number nor ROLE=NUMBER`);
+      return (role === undefined ? roles : [role]).map((name) => [name, Number(count)]);
+    }),
+  );
+}
+
+function number(text: string): number {
+  if (!/^-?\d+(\.\d+)?$/.test(text)) throw new InvalidArgumentError('not a number.');
+  return Number(text);
+}
+
+const count = (text: string): number | string => (/^-?\d+$/.test(text) ? Number(text) : text);
+
+function assignment(text: string, before: Record<string, string> = {}): Record<string, string> {
+  const at = text.indexOf('=');
+  if (at < 1) throw new InvalidArgumentError('not KEY=VALUE.');
+  return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
+}

@@ -1,0 +1,116 @@
+import { fileURLToPath } from 'node:url';
+import type { Command } from 'commander';
+import { whileUpgrading } from '../../../services/dayu/client.ts';
+import { attachCluster, type ClusterStatus, upgradeCluster } from '../../cluster/launch.ts';
+import { VERSION } from '../../version.ts';
+import { areWorkflowsCompiled } from '../../workflow-bundle.ts';
+import { describeError, print, printJson, UsageError } from '../../terminal/action.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { instancesOf } from '../../connect/dayu.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { untilServicesAreBack } from './services-back.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+import { formatMs } from '../../terminal/units.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { stepLine } from '../cluster/up.ts';
+
+const PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
+const FAILURES_SHOWN = 10;
+/** Enough for a lost instance to be replaced after a failed attempt. */
+const SERVICES_BACK_MS = 120_000;
+
+interface UpgradeOptions extends VerbOptions {
+  check?: true;
+}
+
+export function registerUpgrade(dayu: Command): void {
+  verb(
+    dayu,
+    'upgrade',
+    'upgrade the running local cluster to the version of Feitian that runs this command, one process after the other',
+    'feitian dayu upgrade --dir ../feitian-old/.feitian',
+    'feitian dayu upgrade --check',
+  )
+    .option('--check', 'change nothing: only check that this version can continue the workflows that are running; works with every cluster')
+    .addHelpText('after', '\nIf a process of this version does not become ready, the cluster goes back to the version that it ran before.')
+    .answer((options: UpgradeOptions) => untilInterrupted((signal) => upgrade(options, signal)));
+}
+
+async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal): Promise<void> {
+  const startedMs = performance.now();
+  // With --json, text for people goes to standard error.
+  const say = json ? console.error : print;
+  let isUpgraded = false;
+  try {
+    const running = check ? undefined : await attachedStatus(dir);
+    if (running && isThisBuild(running)) {
+      if (json) printJson({ from: running.version, version: VERSION });
+      else print(`the cluster runs this version already: ${VERSION}`);
+      return;
+    }
+    const from = running && versionBefore(running);
+    const workflows = await replayWorkflows(dir, say, signal);
+    if (from !== undefined) {
+      say('upgrading the cluster, one process after the other:');
+      const down = await inCluster(dir, async (member) => {
+        const { instances } = await instancesOf(member);
+        await whileUpgrading(member.nuwa, () =>
+          upgradeCluster({ dir, onStep: (step) => say(stepLine(step)), signal }).catch((error) => {
+            if (signal.aborted) throw error;
+            throw new Error(`${describeError(error)}\nThe cluster runs ${from} again`, { cause: error });
+          }),
+        );
+        isUpgraded = true;
+        if (instances.length > 0) say('checking that the services are healthy');
+        return await untilServicesAreBack(member, instances, { dir, withinMs: SERVICES_BACK_MS, signal });
+      });
+      if (down.length > 0)
+        throw new Error([`services that ran before the upgrade are not back. The cluster runs ${VERSION}`, ...down].join('\n  '));
+    }
+    const ms = Math.round(performance.now() - startedMs);
+    if (json) printJson({ from, version: VERSION, workflows, ms });
+    else if (from !== undefined) print(`upgraded from ${from} to ${VERSION} after ${formatMs(ms)}`);
+  } catch (error) {
+    if (!signal.aborted || isUpgraded) throw error;
+    const how = check ? '' : '; the cluster runs the version that it ran before. To upgrade it, run this command again';
+    process.stderr.write(`feitian: interrupted${how}\n`);
+  }
+}
+
+async function attachedStatus(dir: string): Promise<ClusterStatus> {
+  const cluster = await attachCluster(dir);
+  if (cluster.info.processes.length === 0)
+    throw new UsageError('nothing here supervises the processes of this cluster; docs/operations.md says how to upgrade many hosts');
+  return await cluster.status();
+}
+
+const isThisBuild = ({ state, program, build }: ClusterStatus): boolean =>
+  state === 'ready' && program === PROGRAM && build === process.env.FEITIAN_BUILD;
+
+/** Returns the version that the cluster runs. Throws if this installation cannot upgrade that cluster. */
+function versionBefore({ state, version, program }: ClusterStatus): string {
+  if (state !== 'ready') throw new UsageError(`the cluster is ${state}`);
+  if (version === undefined)
+    throw new UsageError(
+      'the version that runs cannot be upgraded while it runs; stop it with its own "feitian down" and start this one with: feitian up',
+    );
+  if (program !== PROGRAM) return version;
+  throw new UsageError(
+    'the cluster was started from this directory, whose files have changed since, so there would be no way back. Install the new version in another directory, or restart the cluster with: feitian down, feitian up',
+  );
+}
+
+/** Replays the history of every running workflow, and throws if this version cannot continue one of them. @returns the number of running workflows */
+async function replayWorkflows(dir: string, say: (text: string) => void, signal: AbortSignal): Promise<number> {
+  if (!(await areWorkflowsCompiled())) say(`compiling the workflows of ${VERSION}`);
+  say(`checking whether ${VERSION} can continue the running workflows`);
+  const { replayRunning } = await import('../../temporal/replay-running.ts');
+  const { workflows, failures } = await withTemporal(dir, (client) => replayRunning(client, signal));
+  if (failures.length > 0) {
+    const list = failures.slice(0, FAILURES_SHOWN).map(({ workflowId, runId, reason }) => `  ${workflowId} (${runId}): ${reason}`);
+    const more = failures.length > list.length ? [`  and ${failures.length - list.length} more`] : [];
+    throw new Error([`${VERSION} cannot continue these workflows, so nothing was changed:`, ...list, ...more].join('\n'));
+  }
+  say(`${VERSION} can continue all ${workflows} running workflows`);
+  return workflows;
+}

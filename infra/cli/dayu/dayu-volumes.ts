@@ -1,0 +1,102 @@
+import { Command } from 'commander';
+import { childrenOf, parseSet } from '../../../services/dayu/agent/volume-sets.ts';
+import { copiesDirectory, removedSet, type VolumeSet, volumeSetsPath } from '../../../services/dayu/core/volumes.ts';
+import type { NuwaClient } from '../../../services/nuwa/contract.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { type Membership, onCluster, withPangu } from '../../connect/cluster.ts';
+import { instancesOf } from '../../connect/dayu.ts';
+import { instanceName } from './instance-logs.ts';
+import { shownName } from '../../terminal/shown.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatBytes, formatTime } from '../../terminal/units.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+/** `feitian dayu volumes …`: persistent directories of service instances. */
+export function registerVolumeVerbs(dayu: Command): void {
+  const volumes = dayu.command('volumes').description('directories that the instances of services keep');
+
+  const list = verb(
+    new Command(),
+    'ls <application>',
+    'list the volumes of a service, with their node, size and last copy; `ls` can be left out',
+    'feitian dayu volumes hello',
+  ).run(
+    onCluster,
+    async ({ nuwa }, application: string) =>
+      (await volumesOf(nuwa, application)).map(({ path: _path, version: _version, ...volume }) => volume),
+    (known, application) => (known.length > 0 ? volumeTable(known) : `${application} has no volumes`),
+  );
+  volumes.addCommand(list.copyInheritedSettings(volumes), { isDefault: true });
+
+  verb(
+    volumes,
+    'remove <application> <volumes...>',
+    'delete volumes that no instance uses, with their copies',
+    'feitian dayu volumes remove hello web/2',
+  ).run(
+    onCluster,
+    async (member, application: string, ids: string[], { dir }: VerbOptions) => {
+      await removeVolumes(member, application, ids);
+      await withPangu(dir, async (pangu) => {
+        for (const id of ids) await pangu.rm(copiesDirectory(application, id), { recursive: true, force: true, skipTrash: true });
+      });
+      return ids;
+    },
+    (ids) => `removed ${ids.join(', ')}`,
+  );
+}
+
+async function removeVolumes(member: Membership, application: string, ids: readonly string[]): Promise<void> {
+  const known = await volumesOf(member.nuwa, application);
+  const chosen = ids.map((id) => find(known, id, application));
+  const { instances, silent } = await instancesOf(member, application);
+  for (const { id, node, instance } of chosen) {
+    const isUsed = instances.some((each) => each.node === node && instanceName(each) === instance);
+    if (isUsed) throw new Error(`${id} is used by ${instance} on ${node}; to stop the service: feitian dayu remove ${application}`);
+    if (silent.some((each) => each.startsWith(`${node} `))) throw new Error(`${node} does not say whether it uses ${id}; try again`);
+  }
+  for (const { path, version, ...set } of chosen) await member.nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });
+}
+
+function find(known: readonly KnownVolumes[], id: string, application: string): KnownVolumes {
+  const found = known.find((each) => each.id === id);
+  if (found) return found;
+  const there = known.length > 0 ? `its volumes are ${known.map((each) => each.id).join(', ')}` : 'it has none';
+  throw new UsageError(`${application} has no volume ${id}; ${there}`);
+}
+
+/** A set of volumes that one instance uses, such as `web/1`. */
+interface KnownVolumes extends VolumeSet {
+  id: string;
+  /** Path of the set's record in Nuwa. */
+  path: string;
+  version: number;
+}
+
+/** Lists the application's volume sets, except removed ones. */
+async function volumesOf(nuwa: NuwaClient, application: string): Promise<KnownVolumes[]> {
+  const roles = await childrenOf(nuwa, volumeSetsPath(application));
+  const records = await Promise.all(roles.map(({ path }) => childrenOf(nuwa, path)));
+  return records.flat().flatMap(({ path, value, version }) => {
+    const set = parseSet(value);
+    return set.node === undefined ? [] : [{ ...set, id: path.split('/').slice(-2).join('/'), path, version }];
+  });
+}
+
+function volumeTable(known: readonly Omit<KnownVolumes, 'path' | 'version'>[]): string {
+  const columns = ['volume', 'name', 'node', 'used by', right('size'), right('files'), 'last copy'] as const;
+  const rows = known.flatMap(({ id, node = '', instance, inUse, copies, problems = {} }) => {
+    const names = [...new Set([...Object.keys(copies), ...Object.keys(problems)])];
+    const common = [node, inUse ? instance : '(nobody)'];
+    if (names.length === 0) return [[id, '', ...common, '', '', '(none)']];
+    return names.map((name) => {
+      const copy = copies[name];
+      const of = copy ? [formatBytes(copy.bytes), String(copy.files), formatTime(copy.atMs)] : ['', '', '(none yet)'];
+      return [id, name, ...common, ...of];
+    });
+  });
+  const troubles = known.flatMap(({ id, problems = {} }) =>
+    Object.entries(problems).map(([name, problem]) => `${id} ${name} is not copied now: ${shownName(problem)}`),
+  );
+  return [renderTable(columns, rows), ...troubles].join('\n');
+}

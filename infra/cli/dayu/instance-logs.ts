@@ -1,0 +1,131 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Instance, LogMark } from '../../../services/dayu/contract.ts';
+import { instanceName, roleIn } from '../../../services/dayu/core/instances.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import { dayuAgentOf, instancesOf, leftLogs } from '../../connect/dayu.ts';
+import { startOfLines } from '../shared/tail.ts';
+import { formatTime } from '../../terminal/units.ts';
+
+const PIECE_BYTES = 1 << 20;
+const LOOK_EVERY_MS = 500;
+
+export interface LogChoice {
+  application: string;
+  role?: string | undefined;
+  node?: string | undefined;
+}
+
+export { instanceName };
+
+/** Whose log it is. `instance`: the name. */
+interface Writer {
+  node: string;
+  instance: string;
+}
+
+/** The log of one instance, as far as it was printed. */
+interface Followed {
+  read(offset: number, length: number): Promise<{ bytes: Buffer; totalBytes: number; marks?: LogMark[] | undefined }>;
+  at: number;
+}
+
+/**
+ * Prints the last lines of the logs of a service, and with `follow` what its instances write from then on, also those that start meanwhile. If none runs, prints
+ * the logs that the last ones have left. Each line begins with its instance, unless there is only one.
+ */
+export async function printLogs(
+  member: Membership,
+  choice: LogChoice,
+  {
+    lines,
+    follow,
+    times = false,
+    signal,
+    print,
+  }: { lines: number; follow: boolean; times?: boolean | undefined; signal: AbortSignal; print: (line: string) => void },
+): Promise<void> {
+  const known = new Map<string, Followed>();
+  for (let first = true; ; first = false) {
+    const running = (await chosenInstances(member, choice)).map((each) => ({ node: each.node, instance: instanceName(each) }));
+    const writers = first && running.length === 0 ? await writersBefore(member, choice) : running;
+    const withNames = writers.length > 1 || follow;
+    for (const writer of writers) {
+      const name = `${writer.node} ${writer.instance}`;
+      let followed = known.get(name);
+      if (!followed) {
+        followed = await open(member, choice.application, writer, first ? lines : Number.POSITIVE_INFINITY, times);
+        known.set(name, followed);
+      }
+      for (const line of await newLines(followed, !follow)) print(withNames ? `${name} | ${line}` : line);
+    }
+    if (!follow) return;
+    await delay(LOOK_EVERY_MS, undefined, { signal }).catch(() => {});
+    if (signal.aborted) return;
+  }
+}
+
+export async function chosenInstances(member: Membership, choice: LogChoice): Promise<Instance[]> {
+  const { instances } = await instancesOf(member, choice.application);
+  return instances.filter((each) => isChosen(choice, { node: each.node, instance: instanceName(each) }));
+}
+
+const isChosen = ({ role, node }: LogChoice, writer: Writer): boolean =>
+  (node === undefined || writer.node === node) && (role === undefined || writer.instance === role || roleIn(writer.instance) === role);
+
+/** Instances that no longer run. */
+async function writersBefore(member: Membership, choice: LogChoice): Promise<Writer[]> {
+  const found = (await leftLogs(member, choice.application)).filter((each) => isChosen(choice, each));
+  if (found.length > 0) return found;
+  throw new Error(`no instance of ${choice.application} is running there, and none has left a log; see: feitian dayu ps`);
+}
+
+async function open(
+  member: Membership,
+  application: string,
+  { node, instance }: Writer,
+  lines: number,
+  withMarks: boolean,
+): Promise<Followed> {
+  const agent = dayuAgentOf(member, node);
+  const log = { application, role: instance, withMarks };
+  const read: Followed['read'] = async (offset, length) => {
+    const { body, attachment } = await agent.log({ ...log, offset, length });
+    return { bytes: Buffer.from(attachment), ...body };
+  };
+  const { totalBytes } = await read(0, 1);
+  return { read, at: await startOfLines({ read: async (offset, length) => (await read(offset, length)).bytes }, totalBytes, lines) };
+}
+
+/** `isLast`: nothing more will be read, so a line without an end is printed too. */
+async function newLines(followed: Followed, isLast: boolean): Promise<string[]> {
+  const lines: string[] = [];
+  for (;;) {
+    const { bytes, totalBytes, marks } = await followed.read(followed.at, PIECE_BYTES);
+    // The log was moved aside, because it was full.
+    if (totalBytes < followed.at) {
+      followed.at = 0;
+      continue;
+    }
+    const isAll = followed.at + bytes.length >= totalBytes;
+    const end = (isLast && isAll) || bytes.length === PIECE_BYTES ? bytes.length : bytes.lastIndexOf('\n') + 1;
+    if (end === 0) return lines;
+    lines.push(...linesOf(bytes.subarray(0, end), followed.at, marks));
+    followed.at += end;
+    if (isAll) return lines;
+  }
+}
+
+/** With marks, each line begins with its time and version, or `?`. Two versions write to one log while the old one finishes its requests. */
+function linesOf(bytes: Buffer, offset: number, marks: readonly LogMark[] | undefined): string[] {
+  const lines: string[] = [];
+  for (let from = 0, next = 0; from < bytes.length; ) {
+    const found = bytes.indexOf('\n', from);
+    const to = found < 0 ? bytes.length : found;
+    while (marks?.[next] && marks[next]!.end < offset + to) next++;
+    const { atMs, versions = [] } = marks?.[next] ?? {};
+    const prefix = marks ? `${atMs === undefined ? '?' : formatTime(atMs)} ${versions.join('|') || '?'} ` : '';
+    lines.push(prefix + bytes.toString('utf8', from, to));
+    from = to + 1;
+  }
+  return lines;
+}

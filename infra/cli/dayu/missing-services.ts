@@ -1,0 +1,133 @@
+/** Differences between what the services should run and what their nodes do run. */
+
+import { resolve } from 'node:path';
+import { shellWords } from '../../../services/base/shell-words.ts';
+import type { Application, Instance } from '../../../services/dayu/contract.ts';
+import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
+import { oneLine } from '../../../services/dayu/core/details.ts';
+import { countInstances, isRemovalUnfinished } from '../../../services/dayu/core/instances.ts';
+import { bindingsIn } from '../../../services/dayu/core/rollback.ts';
+import { isRunning } from '../../temporal/running-workflows.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import { AGENT_TIMEOUT_MS, askAgents, dayuMasterOf } from '../../connect/dayu.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+
+export interface Difference {
+  application: string;
+  problem: string;
+  advice: string;
+  /** The keeper of a database or machine is not healthy. The status of that database or machine says more. */
+  isOfKeeper?: true;
+}
+
+/** What one agent says. `applications`: those that it knows it should run. */
+export interface AgentReport {
+  node: string;
+  instances: Instance[];
+  applications?: string[] | undefined;
+}
+
+const LIMIT = { timeoutMs: AGENT_TIMEOUT_MS };
+
+export const describeDifference = ({ problem, advice }: Difference): string => `${problem}; ${advice}`;
+
+/** @returns one line for each service, with what to do */
+export const describeMissingServices = async (member: Membership, dir: string): Promise<string[]> =>
+  (await findMissingServices(member, dir)).map(describeDifference);
+
+/** `given`: the applications to check. @default all */
+export async function findMissingServices(member: Membership, dir: string, given?: readonly Application[]): Promise<Difference[]> {
+  const applications = given ?? ((await dayuMasterOf(member).applications({}, LIMIT)).applications as Application[]);
+  if (applications.length === 0) return [];
+  const [{ found: reports }, changing] = await Promise.all([
+    askAgents(member, async (agent, node) => [{ node, ...(await agent.instances({}, LIMIT)) }]),
+    beingChanged(applications, dir),
+  ]);
+  return applications.flatMap((each) => differenceOf(each, reports, { dir, isChanging: changing.includes(each) }) ?? []);
+}
+
+/** Those with a rollout by a person under way. The record of a terminated rollout still says that it runs. */
+async function beingChanged(applications: readonly Application[], dir: string): Promise<Application[]> {
+  const locked = applications.filter(({ rollout }) => rollout?.state === 'running' && !isAutomatic(rollout));
+  if (locked.length === 0) return [];
+  const running = await withTemporal(dir, (client) =>
+    Promise.all(locked.map(({ rollout }) => isRunning(client, rollout!.workflowId, rollout!.runId))),
+  ).catch(() => undefined);
+  return locked.filter((_, i) => running?.[i] ?? true);
+}
+
+/** During a rollout (`isChanging`), instances come and go, so only a role without any healthy instance counts. */
+export function differenceOf(
+  service: Application,
+  reports: readonly AgentReport[],
+  { dir, isChanging }: { dir: string; isChanging: boolean },
+): Difference | undefined {
+  const { application, placements, desired, rollout, stopped, held } = service;
+  if (stopped || (isChanging && !desired)) return undefined;
+  // With `--dir`, because the original of a restored cluster may be the one that a command finds.
+  const command = (words: string): string => `feitian ${words} --dir ${shellWords([resolve(dir)])}`;
+  const found = (problem: string, advice: string): Difference => ({ application, problem: `${application} ${problem}`, advice });
+  const nodes = placements.map(({ node }) => node);
+  if (isRemovalUnfinished(rollout))
+    return nodes.length === 0
+      ? undefined
+      : found(`is not yet removed from ${nodes.join(', ')}`, `when they are up: ${command(`dayu remove ${application}`)}`);
+
+  const unaware = reports.filter(({ node, applications }) => nodes.includes(node) && applications?.includes(application) === false);
+  if (unaware.length > 0 && !isChanging && rollout?.state !== 'running')
+    return found(`does not run on ${unaware.map(({ node }) => node).join(', ')}`, howToStart(service, command));
+
+  const instances = reports.flatMap((report) => report.instances).filter((instance) => instance.application === application);
+  const counts = Object.entries(countInstances(service, instances));
+  const short = counts.filter(([, { healthy, wanted }]) => healthy < wanted && !(isChanging && healthy > 0));
+  const releases = new Set(placements.map(({ version, configuration }) => `${version} with configuration ${configuration}`));
+  const isHalfway = releases.size > 1 && placements.some((placement) => placement.instances) && !isChanging;
+  const finish = `lost instances are not replaced until you choose one: ${command(`dayu deploy ${application} VERSION --wait`)}`;
+  if (short.length > 0) {
+    const numbers = short.map(([role, { healthy, wanted }]) => `${healthy} of ${wanted} instances of ${role}`).join(' and ');
+    const cause = causeOf(service, reports, instances);
+    const advice = held ? howToStart(service, command) : `see: ${command(`dayu status ${application}`)}`;
+    const difference = found(
+      `has ${numbers} healthy${cause ? ` (${cause})` : ''}`,
+      isHalfway ? `it runs several versions, and ${finish}` : advice,
+    );
+    return keeperOf(service) ? { ...difference, isOfKeeper: true } : difference;
+  }
+  if (isHalfway) return found(`runs ${[...releases].join(' and ')}, because a rollout stopped halfway`, finish);
+  const choosesNodes = Object.values(service.releases.find(({ version }) => version === desired?.version)?.descriptor.roles ?? {}).some(
+    (role) => role.instances !== undefined,
+  );
+  if (!desired || choosesNodes || nodes.length > 0 || isChanging) return undefined;
+  const deploy = command(`dayu deploy ${application} ${desired.version} --nodes NODE --wait`);
+  return found('runs nowhere, because its nodes have left the cluster', `remove it, or choose a node: ${deploy}`);
+}
+
+function causeOf({ placements, rollout, held }: Application, reports: readonly AgentReport[], instances: readonly Instance[]): string {
+  if (held) return 'the cluster was restored from a backup';
+  const silent = placements.map(({ node }) => node).filter((node) => !reports.some((report) => report.node === node));
+  if (silent.length > 0) return `no answer from ${silent.join(', ')}`;
+  const ill = instances.find(({ state }) => state !== 'healthy');
+  if (ill) return `${ill.state} on ${ill.node}${ill.message ? `: ${oneLine(ill.message)}` : ''}`;
+  if (rollout?.state === 'running') return `${rollout.workflowId} is under way`;
+  if (!rollout || !isAutomatic(rollout)) return '';
+  return `${rollout.reason ? oneLine(rollout.reason) : 'no node has room'}; Dayu keeps trying`;
+}
+
+/** The arguments of `feitian` that run the keeper of a database or machine. */
+const keeperOf = ({ releases }: Application): string[] | undefined =>
+  Object.values(releases[0]!.descriptor.roles).find(({ builtIn }) => builtIn)?.command;
+
+function howToStart(service: Application, command: (words: string) => string): string {
+  const { application, placements } = service;
+  const [program, , name] = keeperOf(service) ?? [];
+  if (program === 'ecs') return `it is a machine; to start it: ${command(`ecs start ${name}`)}`;
+  if (program !== undefined) return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
+  const isMixed = placements.some(({ version }) => version !== placements[0]!.version);
+  const bindings = service.held ? bindingsIn(service.configuration).join(', ') : '';
+  // `start` would use the configuration that ran, and not a corrected one.
+  const version = (!isMixed && service.desired?.version) || 'VERSION';
+  const caution =
+    bindings &&
+    `its variables ${bindings} may still lead to the original's databases and services, so read "Bindings" in docs/backup.md first; `;
+  return `${caution}to start it: ${command(`dayu ${isMixed || bindings ? `deploy ${application} ${version}` : `start ${application}`} --wait`)}`;
+}

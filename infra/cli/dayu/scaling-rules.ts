@@ -1,0 +1,41 @@
+import { describeProblem, schemaProblems } from '../../../services/base/problems.ts';
+import { scalingDocumentSchema } from '../../../services/dayu/scaling-contract.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { dayuMasterOf } from '../../connect/dayu.ts';
+import { readDocument } from '../shared/read-document.ts';
+import { describeRules } from './traffic-view.ts';
+import type { VerbOptions } from '../shared/verb.ts';
+
+/** Options of `feitian dayu scale` for a rule. Missing options get the defaults of the document. */
+export interface RuleFlags {
+  rule?: string;
+  target?: number;
+  min?: number;
+  max?: number;
+  pattern?: string;
+  calm?: number;
+}
+
+/** The rules document for the same rule in all these roles. */
+export function rulesDocument(application: string, roles: readonly string[], { rule, calm, ...flags }: RuleFlags): unknown {
+  const { target, min, max, pattern } = flags;
+  const fields = Object.entries({ by: rule, target, min, max, pattern, calmMs: calm }).filter(([, value]) => value !== undefined);
+  return { application, rules: Object.fromEntries(roles.map((role) => [role, rule === 'none' ? null : Object.fromEntries(fields)])) };
+}
+
+export async function readRulesDocument(file: string): Promise<unknown> {
+  const advice = '; give an application with numbers or --rule, or the file of a document with rules';
+  return (await readDocument(file, advice)).document;
+}
+
+export async function setRules(document: unknown, options: VerbOptions): Promise<void> {
+  const parsed = scalingDocumentSchema.safeParse(document);
+  if (!parsed.success) {
+    const lines = schemaProblems(parsed.error).map((problem) => `  ${describeProblem(problem)}`);
+    throw new UsageError(`these rules cannot be used\n${lines.join('\n')}`);
+  }
+  const { scaling } = await inCluster(options.dir, (member) => dayuMasterOf(member).setScaling(parsed.data));
+  if (options.json) printJson(scaling);
+  else print(describeRules(parsed.data.application, scaling));
+}

@@ -1,0 +1,81 @@
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { Duplex } from 'node:stream';
+import { reasonOf } from '../../../services/base/errors.ts';
+import { listenAt } from '../../../services/base/listen-at.ts';
+import { callStream, type KeeperClient, Keepers, Machines } from '../../../services/ecs/client.ts';
+import { say } from '../../terminal/action.ts';
+import type { Membership } from '../../connect/cluster.ts';
+
+/** Ctrl-], as in telnet. */
+const ESCAPE = 0x1d;
+/** After the end of piped input, the answer to it is shown until the console has been quiet for this long. */
+const QUIET_MS = 2_000;
+
+async function keeperOf(member: Membership, name: string, { hasScreen = false } = {}): Promise<KeeperClient> {
+  const machine = await new Machines(member.nuwa).get(name);
+  if (hasScreen && machine.engine === 'container') throw new Error(`${name} is a container, which has no screen; leave out --vnc`);
+  const keeper = await new Keepers(member).of(machine);
+  if (!keeper) throw new Error(`${name} does not run; see: feitian ecs status ${name}`);
+  return keeper;
+}
+
+/** Connects this terminal to the text console, until Ctrl-] or the end of the input. */
+export async function attachConsole(member: Membership, name: string, signal: AbortSignal): Promise<void> {
+  const keeper = await keeperOf(member, name);
+  const { stdin, stdout } = process;
+  let quiet: NodeJS.Timeout | undefined;
+  const terminal = new Duplex({
+    read: () => void stdin.resume(),
+    write(chunk, _encoding, done) {
+      quiet?.refresh();
+      stdout.write(chunk, done);
+    },
+  });
+  const leave = (): void => {
+    stdin.off('data', type);
+    terminal.push(null);
+  };
+  const type = (chunk: Buffer): void => {
+    if (stdin.isTTY && chunk.includes(ESCAPE)) leave();
+    else if (!terminal.push(chunk)) stdin.pause();
+  };
+  if (stdin.isTTY) {
+    say(`connected to ${name}; Enter shows a prompt, and Ctrl-] leaves`);
+    stdin.setRawMode(true);
+  }
+  stdin.on('data', type).once('end', () => (quiet = setTimeout(leave, QUIET_MS)));
+  try {
+    await callStream(terminal, keeper.attach({ machine: name, to: 'console' }, { signal }));
+  } catch (error) {
+    if ((error as { code?: string }).code === 'PermissionDenied') throw error;
+    if (!signal.aborted) throw new Error(`the console of ${name} has ended; the machine may have stopped or moved (${reasonOf(error)})`);
+  } finally {
+    clearTimeout(quiet);
+    if (stdin.isTTY) stdin.setRawMode(false);
+    stdin.destroy();
+  }
+}
+
+/** Offers the screen to VNC viewers on this computer, until the signal aborts. */
+export async function serveScreen(
+  member: Membership,
+  name: string,
+  port: number,
+  signal: AbortSignal,
+  onReady: (address: string) => void,
+): Promise<void> {
+  await keeperOf(member, name, { hasScreen: true });
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    socket.on('error', () => {});
+    keeperOf(member, name)
+      .then((keeper) => callStream(socket, keeper.attach({ machine: name, to: 'screen' }, { signal })))
+      .catch((error) => {
+        socket.destroy();
+        if (!signal.aborted) say(`a viewer's connection has ended: ${reasonOf(error)}`);
+      });
+  });
+  onReady(await listenAt(server, `127.0.0.1:${port}`));
+  if (!signal.aborted) await once(signal, 'abort');
+  server.close();
+}

@@ -1,0 +1,29 @@
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { quantity } from '../../../services/base/units.ts';
+import { diskPath, type Machine } from '../../../services/ecs/contract.ts';
+import { connectMasters } from '../../../services/pangu/client/masters.ts';
+import type { FsckProblem } from '../../../services/pangu/healing-contract.ts';
+import type { Membership } from '../../connect/cluster.ts';
+
+const PAGE = 2_000;
+const PAGE_TIMEOUT_MS = 5_000;
+
+/** A guest notices a lost chunk only when it reads it, which can be weeks later. So the replicas of its disk are checked. */
+export async function diskProblems({ cluster, kuafu }: Membership, machine: Machine): Promise<string[]> {
+  const [masters, path] = [connectMasters(kuafu, cluster.name), diskPath(machine)];
+  const found: FsckProblem[] = [];
+  try {
+    let after: string | undefined;
+    do {
+      const page = await masters.fsckChunks({ path, limit: PAGE, verify: false, after }, { timeoutMs: PAGE_TIMEOUT_MS });
+      found.push(...page.problems);
+      after = page.next;
+    } while (after !== undefined);
+  } catch (error) {
+    // A machine that is being made has no disk yet.
+    if (hasCode(error, 'PermissionDenied') || machine.phase) return [];
+    return [`its disk could not be checked: ${messageOf(error)}`];
+  }
+  const lost = found.filter(({ kind }) => kind === 'unavailable').length;
+  return lost > 0 ? [`${quantity(lost, 'chunk')} of its disk cannot be read from any node; see: feitian fs fsck ${path}`] : [];
+}

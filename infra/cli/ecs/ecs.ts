@@ -1,0 +1,100 @@
+import type { Command } from 'commander';
+import { Machines } from '../../../services/ecs/client.ts';
+import { applicationOf, lockPath } from '../../../services/ecs/contract.ts';
+import { print, say, UsageError } from '../../terminal/action.ts';
+import { wholeNumber } from '../shared/arguments.ts';
+import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { leftLogs } from '../../connect/dayu.ts';
+import { attachConsole, serveScreen } from './console.ts';
+import { diskProblems } from './disk-problems.ts';
+import { loginOf, runSsh } from './ssh.ts';
+import { allStatuses, listText, statusOf, statusText } from './status.ts';
+import { printLogs } from '../dayu/instance-logs.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { shownLines } from '../../terminal/shown.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { workflowAtWork } from '../shared/workflow-at-work.ts';
+import { registerImages } from './ecs-image.ts';
+import { registerKeep } from './ecs-keep.ts';
+import { registerQuota } from './ecs-quota.ts';
+import { registerRules } from './ecs-rules.ts';
+import { registerChanges, registerCreate } from './ecs-work.ts';
+
+/** `feitian ecs …`: manages guests, that is VMs and system containers. */
+export function register(program: Command): void {
+  const ecs = program.command('ecs').description('guests: virtual machines and system containers, with disks that survive their node');
+  registerCreate(ecs);
+
+  verb(ecs, 'ls', 'list the guests, and what is wrong with them', 'feitian ecs ls').run(
+    onCluster,
+    (member: Membership, { dir }: VerbOptions) => allStatuses(member, dir),
+    listText,
+  );
+
+  verb(
+    ecs,
+    'status <name>',
+    'show a guest with its rules and snapshots, and what is wrong; exit code 1 if anything is',
+    'feitian ecs status dev',
+  ).run(
+    onCluster,
+    async (member: Membership, name: string, { dir }: VerbOptions) => {
+      const record = await new Machines(member.nuwa).get(name);
+      const [status, ofDisk] = await Promise.all([statusOf(member, record, dir), diskProblems(member, record)]);
+      return { ...status, problems: [...status.problems, ...ofDisk], work: await workflowAtWork(member, lockPath(name), dir) };
+    },
+    statusText,
+    ({ problems }) => problems.length === 0,
+  );
+
+  verb(
+    ecs,
+    'ssh <name> [command...]',
+    'log in to a guest as root, or run a command there; after "--", options go to ssh or the command',
+    'feitian ecs ssh dev',
+    'feitian ecs ssh dev -- df -h /',
+    'feitian ecs ssh dev -- -L 8080:localhost:80',
+  ).answer(async (name: string, words: string[], { dir }: VerbOptions) => {
+    process.exitCode = await runSsh(await inCluster(dir, (member) => loginOf(member, name)), words);
+  });
+
+  verb(
+    ecs,
+    'console <name>',
+    'connect to the text console of a guest, which works without its network; Ctrl-] leaves',
+    'feitian ecs console dev',
+    'feitian ecs console dev --vnc 5901',
+  )
+    .option(
+      '--vnc [port]',
+      'offer the screen of a vm to VNC viewers on this computer, without a password (default port: a free one)',
+      wholeNumber,
+    )
+    .run(onCluster, async (member: Membership, name: string, { vnc, json }: VerbOptions & { vnc?: number | true }) => {
+      if (vnc === undefined) return await untilInterrupted((signal) => attachConsole(member, name, signal));
+      if (vnc !== true && vnc > 65_535) throw new UsageError('--vnc must be a port up to 65535');
+      const onReady = (address: string): void => {
+        print(json ? JSON.stringify({ vnc: address }) : address);
+        say('connect a VNC viewer to this address; Ctrl-C closes it');
+      };
+      await untilInterrupted((signal) => serveScreen(member, name, vnc === true ? 0 : vnc, signal, onReady));
+    });
+
+  verb(ecs, 'logs <name>', "print the end of a guest's console (lines with |) and of its keeper's log", 'feitian ecs logs dev -f')
+    .option('-f, --follow', 'go on with what they write from now on')
+    .option('-n, --lines <number>', 'how many lines', wholeNumber, 50)
+    .run(onCluster, async (member: Membership, name: string, options: VerbOptions & { follow?: boolean; lines: number }) => {
+      const { follow = false, lines, json } = options;
+      const application = applicationOf(name);
+      // A guest whose creation failed has no record but still has logs. Only fail for an unknown name if there are none.
+      if ((await leftLogs(member, application).catch(() => [])).length === 0) await new Machines(member.nuwa).get(name);
+      const show = (line: string): void => print(json ? JSON.stringify(line) : shownLines(line));
+      await untilInterrupted((signal) => printLogs(member, { application }, { lines, follow, signal, print: show }));
+    });
+
+  registerChanges(ecs);
+  registerRules(ecs);
+  registerQuota(ecs);
+  registerImages(ecs);
+  registerKeep(ecs);
+}

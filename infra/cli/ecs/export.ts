@@ -1,0 +1,45 @@
+import { newId } from '../../../services/base/ids.ts';
+import { layoutOf, Machines } from '../../../services/ecs/client.ts';
+import { diskPath, EcsError, type Machine, snapshotPath } from '../../../services/ecs/contract.ts';
+import { snapshotSchema } from '../../../services/ecs/work-contract.ts';
+import { type ExportedDisk, exportDisk, refuseExisting } from '../../images/export-disk.ts';
+import { say } from '../../terminal/action.ts';
+import { type Membership, usePangu } from '../../connect/cluster.ts';
+import { parseDisk, runWork, summaryOf } from './work.ts';
+
+/** `disk`: `NAME@SNAPSHOT`, or `NAME`. A machine that runs gets a snapshot, which is removed afterwards. @returns undefined after Ctrl-C */
+export async function exportMachine(member: Membership, dir: string, disk: string, file: string): Promise<ExportedDisk | undefined> {
+  const { machine: name, snapshot } = parseDisk(disk);
+  const machine = await new Machines(member.nuwa).get(name);
+  if (snapshot !== undefined) {
+    if (!machine.snapshots.some((each) => each.name === snapshot))
+      throw new EcsError('UnknownSnapshot', `${name} has no snapshot ${snapshot}; see: feitian ecs status ${name}`);
+    return await save(member, machine, snapshotPath(machine, snapshot), file);
+  }
+  if (machine.node === undefined && !machine.phase) return await save(member, machine, diskPath(machine), file);
+  await refuseExisting(file);
+  const own = {
+    machine: name,
+    snapshot: `export-${newId()
+      .toLowerCase()
+      .replace(/[^a-z0-9]/g, '')
+      .slice(-6)}`,
+  };
+  const made = await runWork(dir, 'ecsSnapshot', snapshotSchema, own);
+  const stays = `the snapshot stays; remove it with: feitian ecs remove ${name}@${own.snapshot}`;
+  if (!made) return void say(`no file is written, and ${stays}`);
+  say(summaryOf(made));
+  try {
+    return await save(member, machine, snapshotPath(machine, own.snapshot), file);
+  } finally {
+    await runWork(dir, 'ecsSnapshot', snapshotSchema, { ...own, remove: true }).catch(() => say(stays));
+  }
+}
+
+/** The file system of a container has grown past its partition, so only the file system is valid. */
+function save(member: Membership, machine: Machine, path: string, file: string): Promise<ExportedDisk> {
+  return usePangu(member, async (pangu) => {
+    const offset = machine.engine === 'container' ? (await layoutOf(pangu, path)).root!.offset : 0;
+    return await exportDisk(pangu, path, file, { offset });
+  });
+}

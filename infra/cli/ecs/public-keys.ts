@@ -1,0 +1,39 @@
+import { readFile } from 'node:fs/promises';
+import { publicKey } from '../../../services/ecs/work-contract.ts';
+import { UsageError } from '../../terminal/action.ts';
+
+/** Reads `.pub` files, with any number of keys in each. What is not a public key is never shown, and never sent. */
+export async function readPublicKeys(files: readonly string[]): Promise<string[]> {
+  const keys: string[] = [];
+  for (const file of files) {
+    const bytes = await readFile(file).catch((error: Error) => {
+      throw new UsageError(`--key ${file} cannot be read: ${error.message}`);
+    });
+    // PowerShell writes UTF-16.
+    const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8');
+    if (/PRIVATE KEY|PuTTY-User-Key/.test(text))
+      throw new UsageError(`--key ${file} is a private key; give the public one, such as ${file}.pub`);
+    const lines = text.split('\n').map((line) => line.trim().replace(/\s+/g, ' '));
+    const bad = lines.findIndex((line) => isKeyLine(line) && !(publicKey.safeParse(line).success && isComplete(line)));
+    if (bad >= 0) throw new UsageError(`line ${bad + 1} of --key ${file} is not a public key of OpenSSH, such as "ssh-ed25519 AAAA…"`);
+    if (!lines.some(isKeyLine)) throw new UsageError(`--key ${file} has no key`);
+    keys.push(...lines.filter(isKeyLine));
+  }
+  return keys;
+}
+
+/** A key is a list of fields, each with its length, and the first is its type. sshd ignores one that was cut off. */
+function isComplete(line: string): boolean {
+  const [type, encoded] = line.split(' ');
+  const bytes = Buffer.from(encoded!, 'base64');
+  const fields: string[] = [];
+  let at = 0;
+  while (at + 4 <= bytes.length) {
+    const end = at + 4 + bytes.readUInt32BE(at);
+    fields.push(bytes.toString('latin1', at + 4, end));
+    at = end;
+  }
+  return at === bytes.length && fields.length > 1 && fields[0] === type;
+}
+
+const isKeyLine = (line: string): boolean => line !== '' && !line.startsWith('#');

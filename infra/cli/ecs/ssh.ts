@@ -1,0 +1,46 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { hasErrno } from '../../../services/base/errno.ts';
+import { Machines, readKeys, sshOptions } from '../../../services/ecs/client.ts';
+import type { MachineKeys } from '../../../services/ecs/core/first-boot.ts';
+import { sshPortOf } from '../../../services/ecs/core/service.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import { routerAddress } from './status.ts';
+
+export interface SshLogin {
+  host: string;
+  port: number;
+  keys: MachineKeys;
+}
+
+export async function loginOf({ nuwa, cluster }: Membership, name: string): Promise<SshLogin> {
+  const machine = await new Machines(nuwa).get(name);
+  if (machine.wanted === 'stopped') throw new Error(`${name} is stopped; start it with: feitian ecs start ${name}`);
+  const port = sshPortOf(machine);
+  if (port === undefined) throw new Error(`no rule opens ssh of ${name}; add one with: feitian ecs allow outside ${name}:22`);
+  const address = routerAddress(cluster, port);
+  if (!address)
+    throw new Error('machines are reached through the router, and cluster.json names none; see "Use the cluster" in docs/operations.md');
+  const keys = await readKeys(nuwa, machine.id);
+  if (!keys) throw new Error(`${name} has not booted yet; see: feitian ecs status ${name}`);
+  return { host: address.replace(/^\[?(.*?)\]?:\d+$/, '$1'), port, keys };
+}
+
+/** `words`: options of ssh, and then a command. @returns its exit code */
+export async function runSsh({ host, port, keys }: SshLogin, words: readonly string[]): Promise<number> {
+  const directory = await mkdtemp(join(tmpdir(), 'feitian-ssh-'));
+  try {
+    const ssh = spawn('ssh', [...(await sshOptions(keys, directory)), '-p', String(port), host, ...words], { stdio: 'inherit' });
+    // This process stays, to delete the key.
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => ssh.kill(signal));
+    const [code] = (await once(ssh, 'exit')) as [number | null];
+    return code ?? 255;
+  } catch (error) {
+    throw hasErrno(error, 'ENOENT') ? new Error('ssh is not installed; on Debian: apt install openssh-client') : error;
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}

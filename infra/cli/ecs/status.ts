@@ -1,0 +1,96 @@
+/** What `ecs ls` and `ecs status` show. */
+import { Routes } from '../../../services/dayu/client.ts';
+import { Keepers, Machines } from '../../../services/ecs/client.ts';
+import { applicationOf, type Kind, kindOf, lockPath, type Machine, MIB, OUTSIDE } from '../../../services/ecs/contract.ts';
+import { halfMade, type MachineState, problemsOf, stateOf } from '../../../services/ecs/core/findings.ts';
+import { sshPortOf } from '../../../services/ecs/core/service.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import { shownLines, shownName } from '../../terminal/shown.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatBytes, formatTime } from '../../terminal/units.ts';
+import { type WorkflowAtWork, workflowAtWork } from '../shared/workflow-at-work.ts';
+
+export interface MachineStatus {
+  name: string;
+  state: MachineState;
+  kind: Kind;
+  node: string | null;
+  /** `host:port` at the router. Null if no rule opens it, or the cluster has no router. */
+  ssh: string | null;
+  address: string;
+  problems: string[];
+  bootedAtMs?: number | undefined;
+  /** During a migration. */
+  sentBytes?: number | undefined;
+  work?: WorkflowAtWork | undefined;
+  record: Machine;
+}
+
+export function routerAddress({ router }: ClusterInfo, port: number | undefined): string | null {
+  return router && port !== undefined ? `${router.http.slice(0, router.http.lastIndexOf(':'))}:${port}` : null;
+}
+
+/** `dir`: of the cluster. */
+export async function statusOf(member: Membership, record: Machine, dir: string): Promise<MachineStatus> {
+  const { name, engine, node = null, address } = record;
+  const [keeper, closedPorts] = await Promise.all([
+    new Keepers(member).status(record),
+    new Routes(member.nuwa).closedPorts(applicationOf(name)),
+  ]);
+  const isAbandoned = record.phase !== undefined && !(await workflowAtWork(member, lockPath(name), dir));
+  const half = isAbandoned && (await new Machines(member.nuwa).find(name))?.phase ? [halfMade(record)] : [];
+  const closed = closedPorts.map(({ host, port, reason }) => `the router on ${host} cannot open port ${port}: ${reason}`);
+  return {
+    ...{ name, state: stateOf(record, keeper), kind: kindOf(engine), node, ssh: routerAddress(member.cluster, sshPortOf(record)), address },
+    problems: [...half, ...problemsOf(record, keeper, Date.now()), ...closed],
+    ...{ bootedAtMs: keeper?.boot?.atMs, sentBytes: keeper?.sentBytes, record },
+  };
+}
+
+export async function allStatuses(member: Membership, dir: string): Promise<MachineStatus[]> {
+  return await Promise.all((await new Machines(member.nuwa).list()).map((record) => statusOf(member, record, dir)));
+}
+
+const kindText = ({ engine }: Machine): string => (engine === 'emulation' ? 'vm (emulated)' : kindOf(engine));
+
+export function listText(machines: readonly MachineStatus[]): string {
+  if (machines.length === 0) return 'there are no machines; make one with: feitian ecs create NAME --image debian';
+  const rows = machines.map(({ name, state, node, address, ssh, record }) => [
+    ...[name, state, kindText(record), node ?? '-'],
+    ...[String(record.cpu), formatBytes(record.memoryMiB * MIB), formatBytes(record.diskBytes), address, ssh ?? '-'],
+  ]);
+  const table = renderTable(['machine', 'state', 'kind', 'node', right('cpu'), right('memory'), right('disk'), 'address', 'ssh'], rows);
+  const problems = machines.flatMap(({ name, problems }) => problems.map((problem) => shownName(`${name}: ${problem}`)));
+  return [table, ...(problems.length > 0 ? ['', ...problems] : [])].join('\n');
+}
+
+export function statusText({ name, state, node, ssh, problems, bootedAtMs, sentBytes, work, record }: MachineStatus): string {
+  const { cpu, memoryMiB, diskBytes, ports, reaches, snapshots } = record;
+  const rules = [
+    ...ports.flatMap(({ port, from, routerPort }) => [
+      ...(routerPort === undefined ? [] : [`${OUTSIDE} to ${name}:${port}, at port ${routerPort} of the router`]),
+      ...from.map((other) => `${other} to ${name}:${port}`),
+    ]),
+    ...reaches.map(({ network, port }) => `${name} to ${network}:${port}`),
+  ];
+  const facts: [string, (string | null | undefined | false)[]][] = [
+    ['kind', [`${kindText(record)}, from ${record.origin}`]],
+    ['node', [node && `${node}${bootedAtMs === undefined ? '' : `, booted ${formatTime(bootedAtMs)}`}`]],
+    ['moving to', [record.moveTo && `${record.moveTo}, ${formatBytes(sentBytes ?? 0)} sent`]],
+    ['size', [`${cpu} cpu, ${formatBytes(memoryMiB * MIB)} of memory, ${formatBytes(diskBytes)} of disk`]],
+    ['group', [record.group]],
+    ['made by', [`${record.user}, in the quota group ${record.quotaGroup}`]],
+    ['address', [record.address]],
+    ['ssh', [ssh]],
+    ['rules', rules],
+    ['snapshots', snapshots.map((each) => `${each.name} (${formatTime(each.atMs)})`)],
+  ];
+  return shownLines(
+    [
+      `${name}: ${state}${work ? ` (${work.workflowId}: ${work.step ?? 'begins'})` : ''}`,
+      ...facts.flatMap(([what, lines]) => lines.filter(Boolean).map((line, i) => `  ${(i === 0 ? what : '').padEnd(11)}${line}`)),
+      ...problems.flatMap((problem) => ['', problem]),
+    ].join('\n'),
+  );
+}

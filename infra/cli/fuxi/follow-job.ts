@@ -1,0 +1,61 @@
+import type { Client } from '@temporalio/client';
+import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { hasEnded } from '../../temporal/running-workflows.ts';
+import { asTyped, print, printJson, SilentFailure } from '../../terminal/action.ts';
+import { existingJob } from './existing-job.ts';
+import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { lastProgress, queryProgress } from '../../temporal/follow-workflow.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { describeStatus, type JobStatus } from './job-view.ts';
+import type { Following } from '../../temporal/start-workflow.ts';
+import { webAddress } from '../../connect/temporal.ts';
+import { QUIET, watchJob } from './watch-job.ts';
+
+/** How often a job that is only waited for is asked whether it can go on. */
+const WAIT_INTERVAL_MS = 3_000;
+
+/** Shows how a job goes, then its status. The exit code is 1 if it did not succeed. Whoever stops waiting (Ctrl-C) doesn't stop the job. */
+const untilEnd: Following['untilEnd'] = async (handle, { id }, { json, watch }, { client, cluster }) => {
+  const interrupted = await untilInterrupted(async (signal) => {
+    await watchJob(handle, { signal, ...(watch ? {} : { intervalMs: WAIT_INTERVAL_MS, picture: QUIET }) });
+    return signal.aborted;
+  });
+  if (interrupted) {
+    process.stderr.write(asTyped(`feitian: ${id} goes on; see it with: feitian job watch ${id}, end it with: feitian job cancel ${id}\n`));
+    return;
+  }
+  const status = await statusOf(client, cluster, id, lastProgress);
+  if (json) printJson(status);
+  else print(describeStatus({ ...status, failure: undefined }, Date.now()));
+  if (status.status === 'COMPLETED') return;
+  if (status.failure) process.stderr.write(`feitian: ${describeFailure(status.failure)}\n`);
+  throw new SilentFailure();
+};
+
+export const followJob: Following = { untilEnd };
+
+export async function statusOf(
+  client: Client,
+  cluster: ClusterInfo,
+  id: string,
+  askProgress = queryProgress<JobProgress>,
+): Promise<JobStatus> {
+  const { runId, status, startTime, closeTime } = await existingJob(client, id);
+  const handle = client.workflow.getHandle(id, runId);
+  const closed = hasEnded(status.name);
+  const [progress, failure] = await Promise.all([
+    askProgress(handle),
+    closed && status.name !== 'COMPLETED' ? handle.result().then(() => undefined, explainFailure) : undefined,
+  ]);
+  return {
+    id,
+    runId,
+    status: status.name,
+    startedAtMs: startTime.getTime(),
+    closedAtMs: closeTime?.getTime(),
+    ui: webAddress(cluster, id, runId),
+    progress,
+    failure,
+  };
+}

@@ -1,0 +1,205 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import { describeProblem, issueProblems, type Problem } from '../../../services/base/problems.ts';
+import { CONTAINERS_MAX } from '../../../services/fuxi/core/container-wants.ts';
+import type { Task } from '../../../services/fuxi/core/document.ts';
+import {
+  type Amounts,
+  type Explanation,
+  type GroupSettings,
+  groupNameSchema,
+  groupsDocumentSchema,
+} from '../../../services/fuxi/groups-contract.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { positiveSize } from '../shared/arguments.ts';
+import { clusterIn, inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { drainedMachinesText, machinesOn } from '../ecs/drain.ts';
+import { expectedWait } from './expected-wait.ts';
+import { describeRequests, forecastTable, fuxiMasterOf, groupTable, nodeTable, onFuxi } from './pool-view.ts';
+import { readJobDocument } from './job-document.ts';
+import { readDocument } from '../shared/read-document.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+/** `feitian fuxi …`: how nodes are shared, and why jobs wait. */
+export function register(program: Command): void {
+  const fuxi = program.command('fuxi').description('how the nodes are shared: quota groups, and why jobs wait');
+
+  verb(fuxi, 'nodes', 'list the nodes, and what containers use there', 'feitian fuxi nodes').run(
+    onFuxi,
+    async (master) => (await master.nodes({})).nodes,
+    (nodes) => (nodes.length > 0 ? nodeTable(nodes) : 'no node is up'),
+  );
+
+  verb(
+    fuxi,
+    'drain <node>',
+    'start no new work on a node, for example before maintenance; what runs there may end, and virtual machines move away',
+    'feitian fuxi drain node-2 --reason "new disk"',
+  )
+    .option('--reason <text>', 'shown where jobs wait', 'maintenance')
+    .run(
+      onCluster,
+      async (member: Membership, node: string, { reason }: VerbOptions & { reason: string }) => {
+        const master = fuxiMasterOf(member);
+        const found = (await master.nodes({})).nodes.find(({ id }) => id === node);
+        if (!found) throw new Error(`there is no node ${node}; see: feitian fuxi nodes`);
+        await master.drain({ node, reason });
+        return { node, containers: found.containers, machines: await machinesOn(member, node) };
+      },
+      ({ node, containers, machines }) =>
+        [
+          `${node} gets no new work; containers that still run there: ${containers} (see: feitian fuxi nodes)`,
+          ...drainedMachinesText(machines),
+        ].join('\n'),
+    );
+  verb(fuxi, 'undrain <node>', 'let a drained node get new work again', 'feitian fuxi undrain node-2').run(
+    onFuxi,
+    async (master, node: string) => {
+      const { changed } = await master.drain({ node, reason: null });
+      if (!changed) throw new Error(`${node} is not drained; see: feitian fuxi nodes`);
+      return { node };
+    },
+    ({ node }) => `${node} gets new work again`,
+  );
+
+  verb(fuxi, 'queues', 'list the quota groups, and what they use and wait for', 'feitian fuxi queues').run(
+    onFuxi,
+    async (master) => (await master.groups({})).groups,
+    groupTable,
+  );
+
+  verb(fuxi, 'why <job>', 'say what a job waits for, who has it, and its position in the queue', 'feitian fuxi why wordcount-1a2b3c').run(
+    onFuxi,
+    async (master, workflowId: string, { dir }: VerbOptions) => withExpectedWaits(dir, (await master.explain({ workflowId })).requests),
+    (requests, workflowId) =>
+      requests.length > 0 ? describeRequests(requests) : `${workflowId} wants no containers now; see: feitian job status ${workflowId}`,
+  );
+
+  verb(
+    fuxi,
+    'what-if <file>',
+    'say what the first tasks of a job would get if it were submitted now; nothing is started',
+    'feitian fuxi what-if job.json',
+  ).answer(whatIf, forecastTable);
+
+  const queue = fuxi.command('queue').description('change the quota groups');
+  verb(
+    queue,
+    'set <name>',
+    'set up a quota group, or change it; RESEARCH/SEARCH is a part of RESEARCH',
+    'feitian fuxi queue set research --min cpu=2,memoryMiB=4096 --max cpu=4 --weight 1',
+  )
+    .option('--min <amounts>', 'what the group gets back from others as soon as it needs it; "none" removes it', amounts)
+    .option('--max <amounts>', 'what it can use at most; "none" removes it', amounts)
+    .option('--nodes <name=value,…>', 'reserve the nodes with these labels for the group; "none" releases them', labels)
+    .option('--query-size <size>', 'how much one SQL query can read, such as 100GiB; "none" removes the limit', querySize)
+    .option('--weight <n>', 'its part of what no minimum claims, compared with other groups', weight)
+    .answer(setQueue, ({ name, ...settings }) => `${name}: ${JSON.stringify(settings)}`);
+  verb(queue, 'remove <name>', 'remove a quota group; its jobs then belong to "default"', 'feitian fuxi queue remove research').run(
+    onFuxi,
+    async (master, name: string) => {
+      const { groups } = await master.groups({});
+      if (!groups.some((group) => group.name === name)) throw new Error(`there is no quota group ${name}; see: feitian fuxi queues`);
+      refuse(await master.setGroups({ groups: { [name]: null } }));
+      return { name };
+    },
+    ({ name }) => `removed ${name}`,
+  );
+  verb(
+    queue,
+    'apply',
+    'set up exactly the quota groups of a document, and remove all others',
+    'feitian fuxi queue apply -f groups.json',
+    'echo \'{ "groups": { "research": { "min": { "cpu": 2 } }, "reports": { "weight": 2 } } }\' | feitian fuxi queue apply -f -',
+  )
+    .requiredOption('-f, --file <file>', 'the document, in JSON or YAML; - is standard input')
+    .answer(applyQueues, (groups) => `${Object.keys(groups).length} quota groups`);
+}
+
+const amounts = (text: string): Amounts =>
+  Object.fromEntries(pairs(text, /^\d+(\.\d+)?$/, 'cpu=2,memoryMiB=4096').map(([name, amount]) => [name, Number(amount)]));
+
+const labels = (text: string): Record<string, string> => Object.fromEntries(pairs(text, /^/, 'team=research'));
+
+/** Parses `name=value,…`, or `none`. */
+function pairs(text: string, wanted: RegExp, example: string): [string, string][] {
+  if (text === 'none') return [];
+  return text.split(',').map((part) => {
+    const [, name, value] = /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(part) ?? [];
+    if (name === undefined || !wanted.test(value!)) throw new InvalidArgumentError(`write it as ${example}.`);
+    return [name, value!];
+  });
+}
+
+const NO_LIMIT = Number.POSITIVE_INFINITY;
+
+const querySize = (text: string): number => (text === 'none' ? NO_LIMIT : positiveSize(text));
+
+function weight(text: string): number {
+  const number = Number(text);
+  if (!(number > 0 && number <= 1_000)) throw new InvalidArgumentError('not a number above 0 and up to 1000.');
+  return number;
+}
+
+async function setQueue(name: string, { dir, min, max, weight, nodes, querySize }: VerbOptions & GroupSettings & { querySize?: number }) {
+  const parsed = groupNameSchema.safeParse(name);
+  if (!parsed.success) throw new UsageError(`${name}: ${parsed.error.issues[0]!.message}`);
+  const changed = {
+    ...(min ? { min } : {}),
+    ...(max ? { max } : {}),
+    ...(weight === undefined ? {} : { weight }),
+    ...(nodes ? { nodes } : {}),
+    ...(querySize === undefined ? {} : { queryBytesMax: querySize }),
+  };
+  return await inCluster(dir, async (member) => {
+    const master = fuxiMasterOf(member);
+    const known = (await master.groups({})).groups.find((group) => group.name === name)?.settings;
+    const { queryBytesMax = NO_LIMIT, ...others } = { ...known, ...changed };
+    const settings = { ...others, ...(queryBytesMax === NO_LIMIT ? {} : { queryBytesMax }) };
+    refuse(await master.setGroups({ groups: { [name]: settings } }));
+    return { name, ...settings };
+  });
+}
+
+async function applyQueues({ dir, file }: VerbOptions & { file: string }) {
+  const { name, document } = await readDocument(file);
+  const parsed = groupsDocumentSchema.safeParse(document);
+  if (!parsed.success) refuse({ problems: parsed.error.issues.flatMap(issueProblems) }, name);
+  const { groups } = parsed.data!;
+  await inCluster(dir, async (member) => refuse(await fuxiMasterOf(member).setGroups({ groups, replace: true }), name));
+  return groups;
+}
+
+function refuse({ problems }: { problems: readonly Problem[] }, document?: string): void {
+  if (problems.length === 0) return;
+  const lines = problems.map(describeProblem);
+  throw new UsageError(document === undefined ? lines.join('\n') : `${document}\n${lines.map((line) => `  ${line}`).join('\n')}`);
+}
+
+async function withExpectedWaits(dir: string, explanations: readonly Explanation[]): Promise<(Explanation & { expectedMs?: number })[]> {
+  if (explanations.every(({ before }) => before === undefined)) return [...explanations];
+  return withTemporal(dir, (client) =>
+    Promise.all(
+      explanations.map(async (explanation) => {
+        const expectedMs = await expectedWait(client, explanation);
+        const { before: _before, beforeCount: _count, containers: _containers, ...shown } = explanation;
+        return { ...shown, ...(expectedMs === undefined ? {} : { expectedMs }) };
+      }),
+    ),
+  );
+}
+
+async function whatIf(file: string, { dir }: VerbOptions) {
+  const { name } = await clusterIn(dir);
+  const { user, quotaGroup, priority, order, tasks } = (await readJobDocument(file, name)).job;
+  const first = order.map((each) => tasks[each]!).filter(({ input }) => input.kind !== 'shuffle');
+  const asked = first.map((task) => {
+    const { name, resources, labels = {}, gang = false } = task;
+    return { name, want: containersOf(task), resources, labels, gang };
+  });
+  const forecast = await inCluster(dir, (member) => fuxiMasterOf(member).forecast({ user, quotaGroup, priority, tasks: asked }));
+  return forecast.tasks.map((task, i) => ({ task: asked[i]!.name, want: asked[i]!.want, ...task }));
+}
+
+/** How many containers the task asks for. Before planning, that is known only if the document says how many instances there are. */
+const containersOf = ({ instances }: Task): number => (instances === 'auto' ? 1 : Math.min(CONTAINERS_MAX, instances));

@@ -1,0 +1,43 @@
+import { randomBytes } from 'node:crypto';
+import { dirname } from 'node:path';
+import { describeProblem } from '../../../services/base/problems.ts';
+import { type Job, parseJob } from '../../../services/fuxi/core/document.ts';
+import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { commandIdentity } from '../../connect/identity.ts';
+import type { Fields } from './job-values.ts';
+import { isObject, type PackedPrograms, packPrograms } from './local-programs.ts';
+import { readDocument } from '../shared/read-document.ts';
+
+/** Changes a document before it is checked. */
+export type Completing = (document: Fields) => Fields;
+
+/** Reads a job document from a file, or from standard input for `-`, and packs the programs next to it. Errors: UsageError with all mistakes. */
+export async function readJobDocument(file: string, cluster: string, complete?: Completing): Promise<PackedPrograms & { job: Job }> {
+  const { name, document } = await readDocument(file);
+  const packed = await packPrograms(
+    complete && isObject(document) ? complete(document) : document,
+    file === '-' ? '.' : dirname(file),
+    cluster,
+  );
+  const parsed = parseJob(packed.document);
+  const problems = parsed.ok ? await sqlProblems(parsed.job) : parsed.problems;
+  if (parsed.ok && problems.length === 0) return { ...packed, job: parsed.job };
+  const lines = problems.map((problem) => `  ${describeProblem(problem)}`);
+  throw new UsageError(`InvalidJob: ${name} has ${lines.length === 1 ? 'a problem' : `${lines.length} problems`}\n${lines.join('\n')}`);
+}
+
+/** `<name>-<short id>`: readable, and random enough to be unique. */
+export function newJobId(document: unknown): string {
+  const { name } = document as { name: string };
+  return `${name}-${randomBytes(3).toString('hex')}`;
+}
+
+/** Returns the document with a signed statement of who submits it, valid only for this workflow id. */
+export async function signJob(document: unknown, workflowId: string, cluster: ClusterInfo): Promise<unknown> {
+  const identity = await commandIdentity(cluster);
+  if (!identity) throw new UsageError('there is no key to sign the job with: set FEITIAN_IDENTITY to a key file with a token');
+  const { signedJob } = await import('../../../services/fuxi/sign-job.ts');
+  return signedJob(identity, document as object, { cluster: cluster.name, workflowId });
+}

@@ -1,0 +1,55 @@
+import type { Client } from '@temporalio/client';
+import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
+import { OPEN, quoted } from '../../temporal/running-workflows.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatMs, formatTime } from '../../terminal/units.ts';
+
+export interface ListedJob {
+  id: string;
+  runId: string;
+  status: string;
+  /** Both are absent until a worker has read the document. */
+  user?: string | undefined;
+  group?: string | undefined;
+  startedAtMs: number;
+  tookMs: number;
+}
+
+export interface JobFilter {
+  limit: number;
+  user?: string;
+  group?: string;
+  running?: boolean;
+}
+
+/** The newest first. A group includes those below it. */
+export async function listJobs(client: Client, { limit, user, group, running }: JobFilter): Promise<ListedJob[]> {
+  const conditions = [`WorkflowType='${JOB_WORKFLOW_TYPE}'`];
+  if (user !== undefined) conditions.push(`FeitianUser=${quoted(user)}`);
+  if (group !== undefined) conditions.push(`(FeitianQuotaGroup=${quoted(group)} OR FeitianQuotaGroup STARTS_WITH ${quoted(`${group}/`)})`);
+  if (running) conditions.push(OPEN);
+  const jobs: ListedJob[] = [];
+  for await (const { workflowId: id, runId, status, searchAttributes, ...run } of client.workflow.list({
+    query: conditions.join(' AND '),
+  })) {
+    if (jobs.length === limit) break;
+    const startedAtMs = run.startTime.getTime();
+    const tookMs = (run.closeTime?.getTime() ?? Date.now()) - startedAtMs;
+    const [user, group] = ['FeitianUser', 'FeitianQuotaGroup'].map((name) => searchAttributes[name]?.[0] as string | undefined);
+    jobs.push({ id, runId, status: status.name.toLowerCase(), user, group, startedAtMs, tookMs });
+  }
+  return jobs;
+}
+
+export const jobTable = (jobs: readonly ListedJob[]): string =>
+  renderTable(
+    ['job', 'status', 'started', right('time'), 'user', 'group'],
+    jobs.map(({ id, status, startedAtMs, tookMs, user = '', group = '' }) => [
+      id,
+      status,
+      formatTime(startedAtMs),
+      formatMs(tookMs),
+      user,
+      group,
+    ]),
+  );

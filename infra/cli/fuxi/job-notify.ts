@@ -1,0 +1,66 @@
+import { readFile } from 'node:fs/promises';
+import type { Command } from 'commander';
+import { messageOf } from '../../../services/base/errors.ts';
+import { jobSchema } from '../../../services/fuxi/core/document.ts';
+import type { Delivery, Team } from '../../../services/shennong/jobs-contract.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { type Membership, onCluster } from '../../connect/cluster.ts';
+import { acceptedLines, assertAllSent, parseNotify, type SmtpOptions, withSmtpOptions } from '../shennong/notify.ts';
+import { shennongOf } from '../../connect/shennong.ts';
+import { renderTable } from '../../terminal/table.ts';
+import { workflowsAddress } from '../../connect/temporal.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+interface NotifyOptions extends VerbOptions, SmtpOptions {
+  group: string;
+}
+
+/** Timeout for sending the test messages. Long enough to outlast a mail server that does not answer. */
+const TEST_MS_MAX = 90_000;
+
+export function registerNotify(job: Command): void {
+  withSmtpOptions(
+    verb(
+      job,
+      'notify [addresses...]',
+      'choose who is told of jobs that fail or are late, and send a test message: a webhook, slack:<webhook>, mailto:<address>, or "none". Without addresses, list them',
+      'feitian job notify mailto:data@example.org --smtp smtp://feitian@mail.example.org:587 --smtp-password-file password',
+      'feitian job notify slack:https://hooks.slack.com/services/T0/B0/key --group research',
+    ),
+  )
+    .option('--group <group>', 'for this quota group and those below it; "default" also covers groups without recipients', 'default')
+    .run(
+      onCluster,
+      async (member, addresses: string[], options: NotifyOptions) => {
+        const sent = addresses.length > 0 ? await setTeam(member, addresses, options) : [];
+        return { ...(await shennongOf(member).teams({})), sent };
+      },
+      ({ teams, sent }) => [teamTable(teams), ...acceptedLines(sent)].join('\n'),
+      assertAllSent,
+    );
+}
+
+async function setTeam(member: Membership, addresses: string[], options: NotifyOptions): Promise<Delivery[]> {
+  const { group } = options;
+  if (!jobSchema.shape.quotaGroup.safeParse(group).success) throw new UsageError('--group must be a name such as research/search');
+  const { to, smtp } = parseNotify(addresses, options);
+  const team: Team = { to, workflowsUrl: workflowsAddress(member.cluster) };
+  if (smtp) team.smtp = { host: smtp.host, user: smtp.user, from: smtp.from, password: await passwordIn(smtp.passwordFile) };
+  return (await shennongOf(member).setTeam({ group, team }, { timeoutMs: TEST_MS_MAX })).sent;
+}
+
+async function passwordIn(file: string | undefined): Promise<string | undefined> {
+  try {
+    return file && (await readFile(file, 'utf8')).replace(/\r?\n$/, '');
+  } catch (error) {
+    throw new UsageError(`the password of the mail server can't be read: ${messageOf(error)}`);
+  }
+}
+
+const teamTable = (teams: readonly { group: string; to: string[] }[]): string =>
+  teams.length === 0
+    ? 'nobody is told of jobs that fail'
+    : renderTable(
+        ['group', 'tells'],
+        teams.map(({ group, to }) => [group, to.join(', ')]),
+      );

@@ -1,0 +1,209 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
+import { type Command, Option } from 'commander';
+import { timetableOf } from '../../../services/base/timetable.ts';
+import { describeValues, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
+import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
+import {
+  applySchedule,
+  findSchedule,
+  type JobSchedule,
+  jobSchedules,
+  lastRunMs,
+  scheduleHandle,
+  timesWithoutRun,
+} from '../../temporal/job-schedules.ts';
+import { planChange } from '../../temporal/left-out-runs.ts';
+import { isPausedByRestore, resumeSchedule } from '../../temporal/paused-work.ts';
+import { runStatus } from '../../temporal/running-workflows.ts';
+import { asTyped, say, UsageError } from '../../terminal/action.ts';
+import { ask } from '../../terminal/ask.ts';
+import { clusterIn, inCluster } from '../../connect/cluster.ts';
+import { followJob } from './follow-job.ts';
+import type { Completing } from './job-document.ts';
+import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
+import { assertMaySteer, steeredSchedule } from './may-steer.ts';
+import { LEFT_OUT_SINCE_BACKUP } from '../backup/paused-view.ts';
+import { assertTakesSchedules, runnableSchedule } from './runnable-schedule.ts';
+import { backfillCommand, describeSchedule, type ShownSchedule, scheduleTable, shownSchedule } from './schedule-view.ts';
+import { sendJob } from './send-job.ts';
+import { shennongOf } from '../../connect/shennong.ts';
+import { type StartOptions, startAndFollow, withFollowing } from '../../temporal/start-workflow.ts';
+import { onTemporal, type Temporal, withTemporal } from '../../connect/temporal.ts';
+import { quantity } from '../../terminal/units.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { registerBackfill, startBackfill } from './job-backfill.ts';
+
+interface ScheduleOptions extends VerbOptions, ValueOptions {
+  overlap?: string;
+  catchUp?: string;
+}
+
+/** How long to wait for Temporal to start a run, and for Shennong to list the notification recipients. */
+const PATIENCE_MS = 5_000;
+
+/** `feitian job schedule`, `apply` and `schedules …`. */
+export function registerSchedules(job: Command): void {
+  withSetOption(
+    verb(
+      job,
+      'schedule <file> [cron]',
+      'run a job at certain times, such as every night; it replaces the schedule of a job with the same name',
+      'feitian job schedule report.yaml "15 2 * * *" --timezone Europe/Berlin',
+    ),
+  )
+    .option('--timezone <zone>', 'time zone of the schedule and of {date} (default: that of the document, or UTC)')
+    .addOption(new Option('--overlap <rule>', 'what a run does while the one before has not ended (default: wait)').choices(OVERLAPS))
+    .option('--catch-up <time>', 'how late a run may start that was missed (default: 7d)')
+    .answer((file: string, cron: string | undefined, options: ScheduleOptions) => {
+      const { overlap, catchUp } = options;
+      const given = Object.entries({ cron, overlap, catchUp }).filter(([, value]) => value !== undefined);
+      const withTimes: Completing = (document) =>
+        given.length === 0 ? document : { ...document, schedule: { ...(document.schedule as Fields), ...Object.fromEntries(given) } };
+      return apply(file, options, withTimes);
+    }, describeSchedule);
+
+  withSetOption(
+    verb(job, 'apply <files...>', 'make or change the schedules that documents have in "schedule"', 'feitian job apply jobs/*.yaml'),
+  ).answer(
+    async (files: string[], options: ScheduleOptions) => {
+      const applied: ShownSchedule[] = [];
+      for (const file of files) {
+        const once: Completing = (document) => {
+          if (!applied.some(({ name }) => name === document.name)) return document;
+          throw new UsageError(`${file} is not applied, nor are the files after it: an earlier one has the name ${document.name} too`);
+        };
+        applied.push(await apply(file, options, once));
+      }
+      return applied;
+    },
+    (applied) => applied.map(describeSchedule).join('\n'),
+  );
+
+  const schedules = verb(job, 'schedules', 'list the schedules, when they run next, and how their last runs went', 'feitian job schedules')
+    .enablePositionalOptions()
+    .run(onTemporal, ({ client }) => list(client), scheduleTable);
+
+  verb(
+    schedules,
+    'pause <job>',
+    'start no more runs; those that wait, or fall into the pause, are left out',
+    'feitian job schedules pause report',
+  ).run(
+    onTemporal,
+    async (at, name: string) => {
+      const schedule = await steeredSchedule(at, name);
+      await scheduleHandle(at.client, name).pause();
+      await tellLeftOut(at.client, schedule);
+      return shownSchedule((await findSchedule(at.client, name))!);
+    },
+    describeSchedule,
+  );
+
+  verb(schedules, 'resume <job>', 'go on after a pause, and say which runs were left out', 'feitian job schedules resume report').run(
+    onTemporal,
+    async (at, name: string) => {
+      const schedule = await runnableSchedule(at, name);
+      if (!schedule.described.state.paused) return shownSchedule(schedule);
+      if (isPausedByRestore(schedule.described.state)) say(`feitian: ${LEFT_OUT_SINCE_BACKUP}`);
+      else await tellLeftOut(at.client, schedule);
+      await resumeSchedule(at.client, schedule.described.scheduleId);
+      return shownSchedule((await findSchedule(at.client, name))!);
+    },
+    describeSchedule,
+  );
+
+  withFollowing(verb(schedules, 'run <job>', 'run it now, also while it is paused', 'feitian job schedules run report --watch')).answer(
+    (job: string, options: StartOptions) => startAndFollow(options, (client, cluster) => runNow({ client, cluster }, job), followJob),
+  );
+
+  registerBackfill(schedules);
+
+  verb(schedules, 'remove <job>', 'remove a schedule; a run under way goes on', 'feitian job schedules remove report').run(
+    onTemporal,
+    async (at, name: string) => {
+      await steeredSchedule(at, name);
+      await scheduleHandle(at.client, name).delete();
+      return { name, removed: true };
+    },
+    ({ name }) => `the schedule of ${name} is removed`,
+  );
+}
+
+async function apply(file: string, options: ScheduleOptions, withTimes: Completing): Promise<ShownSchedule> {
+  const { dir } = options;
+  assertTakesSchedules(await clusterIn(dir));
+  const sent = await sendJob(file, dir, (written) => {
+    const document = withValues(withTimes(written), options);
+    if (!document.schedule) throw new UsageError(`${file} has no "schedule"; give the times with: feitian job schedule FILE "15 2 * * *"`);
+    if (document.date !== undefined) throw new UsageError(`${file} has a "date", which all runs would have; remove it`);
+    return document;
+  });
+  const applied = await withTemporal(dir, async (client, cluster) => {
+    const name = sent.document.name as string;
+    const before = await findSchedule(client, name);
+    if (before) await assertMaySteer(cluster, `the schedule of ${name}`, before.document);
+    const { leftOut = [], repeated, kept = [] } = before ? await planChange(client, before, sent.document) : {};
+    // Report skipped runs before the change, because Temporal cannot list the times of the old schedule afterwards.
+    if (before?.described.state.paused) await tellLeftOut(client, before);
+    const memo = { source: sent.source, ...(kept.length > 0 ? { leftOut: kept } : {}) };
+    await applySchedule(client, await withUser(sent.document, cluster, false), memo);
+    const values = describeValues(before?.document.parameters as object | undefined);
+    if (before) process.stderr.write(`feitian: this replaces the schedule of ${name}${values === '' ? '' : `, which had ${values}`}\n`);
+    const schedule = (await findSchedule(client, name))!;
+    if (repeated) say(`feitian: ${name} has run at its old time already, and the change adds a run at ${repeated}`);
+    if (leftOut.length > 0) await offerLeftOut(client, schedule, leftOut, options);
+    return schedule;
+  });
+  await warnIfNobodyIsTold(dir, sent.document);
+  return shownSchedule(applied);
+}
+
+async function offerLeftOut(client: Client, schedule: JobSchedule, dates: string[], { json }: VerbOptions): Promise<void> {
+  const { name } = schedule;
+  const why = `the change leaves out ${quantity(dates.length, 'run')} of ${name}, because the new time ${dates.at(-1)} has passed`;
+  process.stderr.write(asTyped(`feitian: ${why}; to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}\n`));
+  if (!json && /^y(es)?$/.test((await ask('Do that now? [y/N]')) ?? '')) await startBackfill(client, schedule, dates, 1);
+}
+
+async function warnIfNobodyIsTold(dir: string, { name, quotaGroup = 'default' }: Fields): Promise<void> {
+  const answer = await inCluster(dir, (member) => shennongOf(member).teams({}, { timeoutMs: PATIENCE_MS })).catch(() => undefined);
+  if (!answer || answer.teams.some(({ group }) => groupsAbove(quotaGroup as string).includes(group))) return;
+  process.stderr.write(asTyped(`feitian: nobody is told if ${name} fails; see: feitian job notify --help\n`));
+}
+
+/** Reports the runs that were skipped during a pause, and the command that backfills them. */
+async function tellLeftOut(client: Client, schedule: JobSchedule): Promise<void> {
+  const { name, document } = schedule;
+  const timetable = timetableOf(document);
+  const dates = (await timesWithoutRun(client, schedule, lastRunMs(schedule), Date.now())).map((ms) => timetable.dateAt(ms));
+  if (dates.length === 0) return;
+  const advice = `to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}`;
+  process.stderr.write(asTyped(`feitian: the pause leaves out ${quantity(dates.length, 'run')} of ${name}; ${advice}\n`));
+}
+
+async function list(client: Client): Promise<ShownSchedule[]> {
+  const shown = (await jobSchedules(client)).map(async (schedule) => {
+    const id = schedule.described.info.recentActions.at(-1)?.action.workflow.workflowId;
+    if (id === undefined) return shownSchedule(schedule);
+    return { ...shownSchedule(schedule), last: { id, status: (await runStatus(client, id))?.toLowerCase() ?? 'unknown' } };
+  });
+  return Promise.all(shown);
+}
+
+/** Triggers a run through the schedule, so that its overlap policy applies. */
+async function runNow(at: Temporal, name: string): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  const { info, policies } = (await runnableSchedule(at, name)).described;
+  const [running] = info.runningActions;
+  if (running && (policies.overlap === 'BUFFER_ALL' || policies.overlap === 'SKIP'))
+    throw new Error(`a run of ${name} has not ended; see it with: feitian job watch ${running.workflow.workflowId}`);
+  const handle = scheduleHandle(at.client, name);
+  await handle.trigger(policies.overlap);
+  for (const untilMs = performance.now() + PATIENCE_MS; performance.now() < untilMs; await delay(100)) {
+    const now = (await handle.describe()).info;
+    if (now.numActionsTaken === info.numActionsTaken) continue;
+    const { workflowId, firstExecutionRunId } = now.recentActions.at(-1)!.action.workflow;
+    return Object.assign(at.client.workflow.getHandle(workflowId), { firstExecutionRunId });
+  }
+  throw new Error(`the run of ${name} is asked for, but has not started yet; look for it with: feitian job list`);
+}

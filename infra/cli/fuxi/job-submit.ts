@@ -1,0 +1,100 @@
+import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
+import { type Command, Option } from 'commander';
+import { withDate } from '../../../services/fuxi/core/job-dates.ts';
+import { hasUnfilledDate } from '../../../services/fuxi/core/start-checks.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
+import { asTyped } from '../../terminal/action.ts';
+import { followJob } from './follow-job.ts';
+import { newJobId, signJob } from './job-document.ts';
+import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
+import { type AgainOptions, repeatedJob, retriedJob } from './retry-job.ts';
+import { type SentJob, sendJob } from './send-job.ts';
+import { type StartOptions, startAndFollow, startWorkflow } from '../../temporal/start-workflow.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+import { type Verb, verb } from '../shared/verb.ts';
+import { tellNotes } from './watch-job.ts';
+
+interface SubmitOptions extends StartOptions {
+  sign?: boolean;
+}
+
+const withWaiting = (command: Verb): Verb =>
+  command.option('--wait', 'until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show how it goes');
+
+/** Adds the options shared by `retry` and `run-again`. @param defaultText help text for the default of `--program` */
+function withAgainOptions(command: Verb, standard: string): Verb {
+  const about = `the programs that are beside the document now, or those that were sent (default: ${standard})`;
+  return withWaiting(command.addOption(new Option('--program <which>', about).choices(['new', 'old'])).option('--sign', 'as with submit'));
+}
+
+/** The commands that start a job. */
+export function registerSubmit(job: Command): void {
+  const submitting = verb(
+    job,
+    'submit <file>',
+    'start a job from a document, in JSON or YAML, with the programs beside it; - is standard input',
+    'feitian job submit infra/examples/wordcount.json --watch',
+    'feitian job submit report.yaml --date 2026-01-31 --set region=eu',
+  )
+    .option('--id <id>', 'workflow id (default: the name of the job and a short random id)')
+    .option('--date <date>', 'for {date} and {hour}, such as 2026-01-31 or 2026-01-31T02:15 (default: now)')
+    .option(
+      '--sign',
+      'say who submits it, for a cluster that asks: FEITIAN_IDENTITY, or else the administrator (default: where cluster.json says so)',
+    );
+  withWaiting(withSetOption(submitting)).answer(async (file: string, options: SubmitOptions & ValueOptions) => {
+    // Fill in the date here, because the signature must cover it.
+    const sent = await sendJob(file, options.dir, (document) => withDate(withValues(document, options), Date.now()) as Fields);
+    if (hasUnfilledDate(sent.document))
+      process.stderr.write(
+        'feitian: {date} and {hour} stay plain text here; to fill them in, add --date, or a "timezone" to the document\n',
+      );
+    if (sent.document.schedule && !options.date)
+      process.stderr.write(asTyped('feitian: this runs it once; to run it by its schedule: feitian job apply FILE\n'));
+    await submit(sent, options);
+  });
+
+  const retrying = verb(
+    job,
+    'retry <id>',
+    'run a failed job again from the tasks that had not finished; possible for 24 hours',
+    'feitian job retry wordcount-1a2b3c --watch',
+  );
+  withAgainOptions(retrying, 'ask if they differ').answer(async (id: string, options: SubmitOptions & AgainOptions) =>
+    submit(await withTemporal(options.dir, (client, cluster) => retriedJob({ client, cluster }, id, options)), { ...options, id }),
+  );
+
+  const repeating = verb(
+    job,
+    'run-again <id>',
+    'start a new job with the document and the date of one that has ended',
+    'feitian job run-again wordcount-1a2b3c --watch',
+  );
+  withAgainOptions(repeating, 'new').answer(async (id: string, options: SubmitOptions & AgainOptions) =>
+    submit(await withTemporal(options.dir, (client, cluster) => repeatedJob({ client, cluster }, id, options)), options),
+  );
+}
+
+async function submit({ document, source }: SentJob, options: SubmitOptions): Promise<void> {
+  const id = options.id ?? newJobId(document);
+  const start = async (client: Client, cluster: ClusterInfo): Promise<WorkflowHandleWithFirstExecutionRunId> => {
+    const isSigned = Boolean(options.sign || cluster.requireSubmitter);
+    // Don't add the user to a retry or to an already signed document: both need the job unchanged.
+    const own = document.retryOf || document.submitter ? document : await withUser(document, cluster, isSigned);
+    const sent = isSigned ? await signJob(own, id, cluster) : own;
+    const more = { staticSummary: document.name as string, ...(source ? { memo: { source } } : {}) };
+    return await startWorkflow(client, JOB_WORKFLOW_TYPE, id, sent, more).catch((error: Error) => {
+      if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
+      throw new Error(`a job with the id ${id} is running; see it with: feitian job watch ${id}`, { cause: error });
+    });
+  };
+  const hasEndedEarly = async (handle: WorkflowHandle): Promise<boolean> => {
+    if (hasQuery(document) && !options.json) await tellNotes(handle);
+    return false;
+  };
+  await startAndFollow(options, start, { ...followJob, hasEndedEarly });
+}
+
+/** Whether a task runs SQL. Only the plan of such a job has notes that are worth printing. */
+const hasQuery = ({ tasks }: Fields): boolean => Object.values(tasks as Record<string, { run: object }>).some(({ run }) => 'sql' in run);

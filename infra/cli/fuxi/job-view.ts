@@ -1,0 +1,106 @@
+import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
+import { waitLines } from '../../../services/fuxi/core/details.ts';
+import { hasEnded } from '../../temporal/running-workflows.ts';
+import { describeFailure, type JobFailure } from '../../temporal/failure.ts';
+import { shownLines } from '../../terminal/shown.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatBytes, formatCount, formatMs, quantity } from '../../terminal/units.ts';
+
+/** The output of `feitian job status` for one run. */
+export interface JobStatus {
+  id: string;
+  runId: string;
+  /** Status in Temporal: RUNNING, COMPLETED, FAILED, CANCELED, TERMINATED, TIMED_OUT. */
+  status: string;
+  startedAtMs: number;
+  closedAtMs?: number;
+  ui?: string;
+  /** Absent when no worker answers. */
+  progress?: JobProgress;
+  failure?: JobFailure;
+}
+
+/** A workflow that was terminated or timed out cannot report its end, so its last progress still says that it runs. */
+const ENDED_FROM_OUTSIDE: Readonly<Record<string, string>> = { TERMINATED: 'terminated', TIMED_OUT: 'timed out' };
+
+export function describeStatus(job: JobStatus, nowMs: number): string {
+  const { progress } = job;
+  const tookMs = (job.closedAtMs ?? nowMs) - job.startedAtMs;
+  const ended = ENDED_FROM_OUTSIDE[job.status];
+  const phase = ended ?? (progress ? `${progress.phase}${progress.paused ? ', paused' : ''}` : job.status.toLowerCase());
+  const lines = [`job      ${job.id}`, `run      ${job.runId}`, `phase    ${phase}, ${formatMs(tookMs)}${timeOfPhases(progress)}`];
+  if (progress?.date) lines.push(`date     ${progress.date.replace('T', ' ')}`);
+  if (progress?.waitsFor && !ended) lines.push(`after    ${progress.waitsFor.join(', ')}`);
+  const paused = Object.entries(progress?.tasks ?? {}).flatMap(([name, task]) => (task.paused ? [name] : []));
+  if (paused.length > 0 && !hasEnded(job.status)) lines.push(`paused   ${paused.join(', ')}`);
+  const published = !ended && progress?.phase !== 'failed' && progress?.phase !== 'cancelled';
+  for (const directory of (published && progress?.outputs) || []) lines.push(`output   ${directory}`);
+  if (job.ui) lines.push(`web      ${job.ui}`);
+  for (const note of progress?.notes ?? []) lines.push(`note     ${note}`);
+  if (progress && Object.keys(progress.tasks).length > 0) lines.push('', taskTable(progress, nowMs));
+  if (progress && !ended) for (const line of waitLines(progress.tasks)) lines.push('', line);
+  if (job.status === 'PAUSED') lines.push('', 'the workflow is paused in Temporal. After a restore, see: feitian restored');
+  else if (!progress && !hasEnded(job.status))
+    lines.push(
+      '',
+      'the workflow does not answer, so the state of its tasks is unknown: no worker is running, or the workflow is stuck (see the Web UI)',
+    );
+  if (!progress && hasEnded(job.status))
+    lines.push('', 'no worker answered in time, so the outputs and the state of the tasks are missing here; ask again');
+  if (job.failure) lines.push('', describeFailure(job.failure));
+  return shownLines(lines.join('\n'));
+}
+
+function timeOfPhases(progress: JobProgress | undefined): string {
+  const parts: string[] = [];
+  if (progress?.planMs !== undefined) parts.push(`plan ${formatMs(progress.planMs)}`);
+  if (progress?.publishMs !== undefined) parts.push(`publish ${formatMs(progress.publishMs)}`);
+  return parts.length > 0 ? ` (${parts.join(', ')})` : '';
+}
+
+const COLUMNS = [
+  'task',
+  right('done'),
+  right('running'),
+  right('failed attempts'),
+  right('backups'),
+  right('bytes in'),
+  right('bytes out'),
+  right('records in'),
+  right('records out'),
+  right('time'),
+] as const;
+
+export function taskTable(progress: JobProgress, nowMs: number): string {
+  const rows = Object.entries(progress.tasks).map(([name, task]) => [
+    name,
+    `${task.done}/${task.instances}`,
+    String(task.running),
+    String(task.failedAttempts),
+    String(task.backups),
+    formatBytes(task.bytesIn),
+    formatBytes(task.bytesOut),
+    formatCount(task.recordsIn),
+    formatCount(task.recordsOut),
+    timeOf(task, progress, nowMs),
+  ]);
+  return renderTable(COLUMNS, rows);
+}
+
+function timeOf({ startedAtMs, finishedAtMs }: TaskProgress, progress: JobProgress, nowMs: number): string {
+  return startedAtMs === undefined ? '' : formatMs((finishedAtMs ?? progress.finishedAtMs ?? nowMs) - startedAtMs);
+}
+
+/** One line for output without a terminal: `map 12/40 (3 running)  reduce 0/8`. */
+export function progressLine(progress: JobProgress): string {
+  const tasks = Object.entries(progress.tasks).map(([name, task]) => {
+    const notes = [
+      ...(task.paused ? ['paused'] : []),
+      ...(task.running > 0 ? [`${task.running} running`] : []),
+      ...(task.failedAttempts > 0 ? [`${task.failedAttempts} failed`] : []),
+      ...(task.backups > 0 ? [quantity(task.backups, 'backup')] : []),
+    ];
+    return `${name} ${task.done}/${task.instances}${notes.length > 0 ? ` (${notes.join(', ')})` : ''}`;
+  });
+  return [`${progress.phase}${progress.paused ? ', paused' : ''}:`, ...tasks].join('  ');
+}

@@ -1,0 +1,154 @@
+import { writeFile } from 'node:fs/promises';
+import type { Client } from '@temporalio/client';
+import type { Command } from 'commander';
+import { FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
+import type { Decision } from '../../../services/fuxi/contract.ts';
+import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
+import { pausedWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
+import { hasEnded } from '../../temporal/running-workflows.ts';
+import { action, asTyped, printJson } from '../../terminal/action.ts';
+import { wholeNumber } from '../shared/arguments.ts';
+import { attemptLogs } from './attempt-logs.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { tellSilent } from '../../connect/dayu.ts';
+import { documentOf, existingJob } from './existing-job.ts';
+import { followJob, statusOf } from './follow-job.ts';
+import { ask } from '../../temporal/follow-workflow.ts';
+import { type JobFilter, jobTable, listJobs } from './job-list.ts';
+import { traceJob } from './job-trace.ts';
+import type { Fields } from './job-values.ts';
+import { describeStatus } from './job-view.ts';
+import { assertMaySteer } from './may-steer.ts';
+import { onTemporal, withTemporal } from '../../connect/temporal.ts';
+import { type Trace, tracePage } from './trace-page.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { untilBackfillEnds } from './job-backfill.ts';
+import { registerNotify } from './job-notify.ts';
+import { registerSchedules } from './job-schedules.ts';
+import { registerSteering } from './job-steering.ts';
+import { registerSubmit } from './job-submit.ts';
+
+/** Exit codes of `status --check`. Code 1 is taken: it means that the command itself failed. */
+const EXIT_FAILED = 3;
+const EXIT_RUNNING = 4;
+/** Timeout of the `why` query for a trace. Longer than for a status, because a trace without reasons is of little use. */
+const PATIENCE_MS = 15_000;
+
+/** `feitian job …`: a plain Temporal client; whatever it does, any Temporal client can do. */
+export function register(program: Command): void {
+  const job = program.command('job').description('jobs: documents that run over files in Pangu');
+
+  registerSubmit(job);
+
+  job
+    .command('schema')
+    .description('print the JSON Schema of job documents, with which editors complete and check them')
+    .action(
+      action(async () => {
+        const { jobJsonSchema } = await import('./job-schema.ts');
+        printJson(jobJsonSchema());
+      }),
+    );
+
+  verb(job, 'status <id>', 'how a job goes, or why it failed', 'feitian job status wordcount-1a2b3c')
+    .option('--check', `exit code ${EXIT_FAILED} if it failed or was ended, and ${EXIT_RUNNING} while it runs`)
+    .run(
+      onTemporal,
+      async ({ client, cluster }, id: string, { check }: VerbOptions & { check?: boolean }) => {
+        const job = await statusOf(client, cluster, id);
+        if (check && job.status !== 'COMPLETED') process.exitCode = hasEnded(job.status) ? EXIT_FAILED : EXIT_RUNNING;
+        return job;
+      },
+      (status) => describeStatus(status, Date.now()),
+    );
+
+  verb(job, 'list', 'the newest jobs', 'feitian job list --limit 5')
+    .option('--limit <n>', 'how many', wholeNumber, 30)
+    .option('--user <name>', 'only those of this user')
+    .option('--group <group>', 'only those of this quota group, and of the groups below it')
+    .run(onTemporal, ({ client }, filter: VerbOptions & JobFilter) => listJobs(client, filter), jobTable);
+
+  verb(job, 'watch <id>', 'show how a job goes until it has ended; exit code 1 if it failed', 'feitian job watch wordcount-1a2b3c').run(
+    onTemporal,
+    async ({ client, cluster }, id: string, options: VerbOptions) => {
+      const { type } = await existingJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
+      const untilEnd = type === FUXI_BACKFILL ? untilBackfillEnds : followJob.untilEnd;
+      await untilEnd(client.workflow.getHandle(id), { id }, { ...options, watch: true }, { client, cluster });
+    },
+  );
+
+  verb(job, 'cancel <id>', 'ask a job to end; it stops its attempts and removes its private files', 'feitian job cancel wordcount-1a2b3c')
+    .option('--wait', 'until it has ended')
+    .run(
+      onTemporal,
+      async ({ client, cluster }, id: string, { wait }: VerbOptions & { wait?: boolean }) => {
+        const run = await existingJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
+        const { runId, status } = run;
+        const document = await documentOf(client, run);
+        await assertMaySteer(cluster, id, run.type === FUXI_BACKFILL ? (document.job as Fields) : document);
+        if (hasEnded(status.name)) throw new Error(`${id} has ended already (${status.name.toLowerCase()})`);
+        const handle = client.workflow.getHandle(id);
+        const paused = status.name === 'PAUSED' && (await pausedWorkflow(client, id));
+        await (paused ? terminateWorkflow(client, paused) : handle.cancel());
+        if (wait) await handle.result().catch(() => {});
+        return { id, runId, cancelled: true };
+      },
+      ({ id }, _id, { wait }) => (wait ? `${id} has ended` : `${id} was asked to end`),
+    );
+
+  verb(
+    job,
+    'trace <id>',
+    'write a page that shows which attempt ran where and when, and why any was repeated',
+    'feitian job trace wordcount-1a2b3c --out trace.html',
+  )
+    .option('--out <file>', 'where to write it (default: the id with .html)')
+    .run(
+      onTemporal,
+      async ({ client }, id: string, { out }: VerbOptions & { out?: string }) => {
+        const trace = await traceOf(client, id);
+        const file = out ?? `${id.replaceAll('/', '-')}.html`;
+        await writeFile(file, tracePage(trace));
+        return { id, file, attempts: trace.attempts.length };
+      },
+      ({ file }) => file,
+    );
+
+  registerSteering(job);
+  registerSchedules(job);
+  registerNotify(job);
+
+  verb(job, 'logs <id>', 'what attempts wrote to standard error', 'feitian job logs wordcount-1a2b3c --task map --instance 3')
+    .option('--task <task>', 'of one task only')
+    .option('--instance <n>', 'of one instance only', wholeNumber)
+    .answer(
+      async (id: string, { dir, json, task, instance }: VerbOptions & { task?: string; instance?: number }) => {
+        const { runId } = await withTemporal(dir, (client) => existingJob(client, id));
+        const { logs, silent } = await inCluster(dir, (member) => attemptLogs(member, { runId, task, instance }));
+        if (silent.length > 0) tellSilent(silent);
+        if (logs.length === 0 && !json)
+          process.stderr.write(
+            asTyped(`feitian: no node has a log of such an attempt; see what ran, or why nothing did, with: feitian job status ${id}\n`),
+          );
+        return logs;
+      },
+      (logs, _id, { instance }) =>
+        logs
+          .filter(({ text }) => text !== '' || instance !== undefined)
+          .map(
+            (log) =>
+              `==> ${log.task} ${log.instance}, attempt ${log.attempt} on ${log.node}: ${log.state} <==\n${log.text.replace(/\n$/, '')}`,
+          )
+          .join('\n'),
+    );
+}
+
+async function traceOf(client: Client, id: string): Promise<Trace> {
+  const { runId, status, startTime, closeTime } = await existingJob(client, id);
+  const [attempts, decisions] = await Promise.all([
+    traceJob(client, id, runId),
+    ask<Decision[]>(client.workflow.getHandle(id, runId), 'why', PATIENCE_MS),
+  ]);
+  const startedAtMs = startTime.getTime();
+  return { id, status: status.name.toLowerCase(), startedAtMs, endedAtMs: closeTime?.getTime() ?? Date.now(), attempts, decisions };
+}

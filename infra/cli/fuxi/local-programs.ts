@@ -1,0 +1,185 @@
+/**
+ * Programs that lie beside a job document. Nodes can only read what is in Pangu, so `feitian job submit` packs these files and sends them:
+ *
+ *   - a `package` that is no Pangu path: a local directory, or a `.tgz` file
+ *   - an `image` that is no Pangu path: a tar file
+ *   - for tasks without a `package`, the files that they name, such as `map.py` in `["python3", "map.py"]`, and what these import or mention
+ *
+ * All paths are relative to the document.
+ */
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
+import { normalize, resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { hasCode } from '../../../services/base/errors.ts';
+import { newId } from '../../../services/base/ids.ts';
+import { type Archive, makeArchive } from '../../../services/dayu/package/make-archive.ts';
+import { findEntries } from '../../../services/dayu/package/pack.ts';
+import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
+import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { namedFiles, type ProgramTexts } from './named-files.ts';
+import { panguStat } from '../pangu/pangu-paths.ts';
+
+export interface SentArchive {
+  /** Pangu path, named for the content. */
+  path: string;
+  archive: Buffer;
+  /** What it holds, as the document names it. */
+  names: string[];
+}
+
+/** An image can be too large for the memory, so it is sent from its file. */
+export interface SentImage {
+  /** Pangu path, named for the content. */
+  path: string;
+  file: string;
+}
+
+export interface PackedPrograms {
+  /** The document as it is sent, with the Pangu paths of the archives. */
+  document: unknown;
+  archives: SentArchive[];
+  images: SentImage[];
+  /** Files that the document names and that are too large to be programs. */
+  tooLarge: string[];
+  /** Scripts that the document names and that are not beside it. */
+  missing: string[];
+  /** These name the directories and patterns that programs mention, and whose files are not sent. */
+  warnings: string[];
+}
+
+const SCRIPT = /^[\w.-][\w./-]*\.(?:py|sh|bash|js|mjs|cjs|ts|rb|pl|awk|php|lua|R)$/;
+
+/** A larger file that a command names is data, which every node would have to download. */
+const NAMED_FILE_BYTES_MAX = 16 * 2 ** 20;
+/** An archive that is still in use is written again after this time, so that it doesn't count as abandoned (infra/temporal/clean-sent-programs.ts). */
+const SENT_AGAIN_MS = 86_400_000;
+
+type Fields = Record<string, unknown>;
+export const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
+
+export async function packPrograms(given: unknown, directory: string, cluster: string): Promise<PackedPrograms> {
+  const document = withCluster(withoutSchema(given), cluster);
+  if (!isObject(document) || !isObject(document.tasks))
+    return { document, archives: [], images: [], tooLarge: [], missing: [], warnings: [] };
+  const archives: SentArchive[] = [];
+  const images: SentImage[] = [];
+  const add = ({ archive, digest }: Archive, names: string[]): string => {
+    const path = `pangu://${cluster}${SENT_PROGRAMS_DIRECTORY}/${digest}.tgz`;
+    archives.push({ path, archive, names });
+    return path;
+  };
+
+  const tasks: [string, unknown][] = [];
+  const texts: ProgramTexts = { commands: [], queries: [], sideInputs: sideInputsOf(document.pipes) };
+  for (const [name, task] of Object.entries(document.tasks)) {
+    if (!isObject(task)) {
+      tasks.push([name, task]);
+      continue;
+    }
+    const { package: archive, image } = task;
+    const sent = { ...task };
+    if (isLocal(archive)) sent.package = add(await packLocal(archive, directory, name), [archive]);
+    if (isLocal(image)) {
+      const file = resolve(directory, image);
+      const digest = await digestOf(file).catch((error) => refuseLocal(`tasks.${name}.image`, file, error));
+      sent.image = `pangu://${cluster}${SENT_PROGRAMS_DIRECTORY}/${digest}.tar`;
+      images.push({ path: sent.image as string, file });
+    }
+    tasks.push([name, sent]);
+    if (archive === undefined) addTexts(task.run, texts);
+  }
+
+  const sent = { ...document, tasks: Object.fromEntries(tasks) };
+  const isProgram = ({ bytes }: FoundEntry): boolean => bytes <= NAMED_FILE_BYTES_MAX;
+  const { files: found, warnings } = await namedFiles(texts, directory);
+  const tooLarge = found.filter((file) => !isProgram(file)).map(({ path }) => path);
+  const files = found.filter(isProgram);
+  const names = files.map(({ path }) => path);
+  const missing =
+    document.programs === undefined
+      ? texts.commands.filter((text) => SCRIPT.test(text) && !found.some(({ path }) => path === normalize(text)))
+      : [];
+  const packed = { archives, images, tooLarge, missing: [...new Set(missing)], warnings };
+  if (document.programs !== undefined || files.length === 0) return { document: sent, ...packed };
+  return { document: { ...sent, programs: add(await makeArchive(directory, files), names) }, ...packed };
+}
+
+const isLocal = (path: unknown): path is string => typeof path === 'string' && !path.includes('://');
+
+/** `$schema` is for editors. */
+function withoutSchema(document: unknown): unknown {
+  if (!isObject(document)) return document;
+  const { $schema: _, ...job } = document;
+  return job;
+}
+
+/** `filePattern: /logs/*.log` means this cluster, as in `feitian fs`. */
+export function withCluster(document: unknown, cluster: string): unknown {
+  if (!isObject(document)) return document;
+  const whole = (path: unknown): unknown => (typeof path === 'string' && path.startsWith('/') ? `pangu://${cluster}${path}` : path);
+  const endOf = (end: unknown): unknown => (isObject(end) && 'filePattern' in end ? { ...end, filePattern: whole(end.filePattern) } : end);
+  const pipeOf = (pipe: unknown): unknown =>
+    isObject(pipe) ? { ...pipe, source: endOf(pipe.source), destination: endOf(pipe.destination) } : pipe;
+  const { pipes, after } = document;
+  return {
+    ...document,
+    ...(Array.isArray(pipes) ? { pipes: pipes.map(pipeOf) } : {}),
+    ...(isObject(after) && Array.isArray(after.files) ? { after: { ...after, files: after.files.map(whole) } } : {}),
+  };
+}
+
+/** Writes the archives and images that Pangu doesn't have yet. */
+export async function sendArchives(pangu: PanguClient, archives: readonly SentArchive[], images: readonly SentImage[] = []): Promise<void> {
+  const isThere = async (path: string): Promise<boolean> =>
+    Date.now() - ((await panguStat(pangu, path))?.modifiedAtMs ?? 0) < SENT_AGAIN_MS;
+  try {
+    for (const { path, archive } of archives) if (!(await isThere(path))) await pangu.writeFile(path, archive, { parents: true });
+    for (const { path, file } of images) {
+      if (await isThere(path)) continue;
+      const aside = `${path}.${newId()}`;
+      await pipeline(createReadStream(file), pangu.createWriteStream(aside, { parents: true }));
+      await pangu.rename(aside, path);
+    }
+  } catch (error) {
+    if (!hasCode(error, 'PermissionDenied')) throw error;
+    const advice = 'put a .tgz of your programs where you may write, and name it as the "package" of the tasks';
+    throw new Error(`this key cannot send programs, for it may not write to ${SENT_PROGRAMS_DIRECTORY} in Pangu; ${advice}`, {
+      cause: error,
+    });
+  }
+}
+
+async function packLocal(name: string, directory: string, task: string): Promise<Archive> {
+  const path = resolve(directory, name);
+  const found = await stat(path).catch((error) => refuseLocal(`tasks.${task}.package`, path, error));
+  if (found.isDirectory()) return makeArchive(path, await findEntries(path));
+  const archive = await readFile(path);
+  return { archive, digest: createHash('sha256').update(archive).digest('hex') };
+}
+
+async function digestOf(file: string): Promise<string> {
+  const hash = createHash('sha256');
+  await pipeline(createReadStream(file), hash);
+  return hash.digest('hex');
+}
+
+function refuseLocal(at: string, path: string, error: Error): never {
+  throw new UsageError(`${at}: ${path} cannot be read: ${error.message}`);
+}
+
+function sideInputsOf(pipes: unknown): string[] {
+  const ends = (Array.isArray(pipes) ? pipes : []).map((pipe) => pipe?.destination?.accessPoint);
+  return ends.flatMap((end) => (typeof end === 'string' && !end.endsWith(':input') ? end.split(':').slice(1) : []));
+}
+
+function addTexts(run: unknown, { commands, queries }: ProgramTexts): void {
+  if (!isObject(run)) return;
+  const { module, command, sql } = run;
+  if (typeof sql === 'string') queries.push(sql);
+  else if (typeof module === 'string') commands.push(module.replace(/#[^#]*$/, ''));
+  else if (Array.isArray(command)) commands.push(...command.filter((word) => typeof word === 'string'));
+}

@@ -1,0 +1,26 @@
+import { quotaResource } from '../../../services/fuxi/master-contract.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { findSchedule, type JobSchedule } from '../../temporal/job-schedules.ts';
+import { commandIdentity } from '../../connect/identity.ts';
+import { type Fields, userOfKey } from './job-values.ts';
+import type { Temporal } from '../../connect/temporal.ts';
+
+/** Throws unless the key of this command may use the quota group of a job, or is its user. It prevents mistakes only: Temporal itself knows no keys. */
+export async function assertMaySteer(cluster: ClusterInfo, what: string, { quotaGroup = 'default', user }: Fields): Promise<void> {
+  const identity = await commandIdentity(cluster);
+  if (!identity || userOfKey(identity.name) === user) return;
+  const { coveringCapability } = await import('../../../services/zhongkui/client.ts');
+  const resource = quotaResource(String(quotaGroup), cluster.name);
+  if (['run', 'write'].some((operation) => coveringCapability(identity.grant.capabilities, operation, resource))) return;
+  throw new Error(
+    `PermissionDenied: ${what} belongs to the quota group ${quotaGroup}, and ${identity.name} lacks the right ${resource}:run`,
+  );
+}
+
+/** Errors: there is no such schedule, or the key may not steer it. */
+export async function steeredSchedule({ client, cluster }: Temporal, name: string): Promise<JobSchedule> {
+  const found = await findSchedule(client, name);
+  if (!found) throw new Error(`there is no schedule of a job ${name}; see them with: feitian job schedules`);
+  await assertMaySteer(cluster, `the schedule of ${name}`, found.document);
+  return found;
+}

@@ -1,0 +1,80 @@
+import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
+import type { Amounts, Explanation, Forecast, GroupState } from '../../../services/fuxi/groups-contract.ts';
+import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
+import type { ServiceClient } from '../../../services/kuafu/contract.ts';
+import { answerOn } from '../../terminal/answer.ts';
+import { inCluster, type Membership } from '../../connect/cluster.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatBytes, formatCount, formatMs } from '../../terminal/units.ts';
+
+export type FuxiMaster = ServiceClient<typeof fuxiMasterService>;
+
+export function fuxiMasterOf({ cluster, kuafu }: Membership): FuxiMaster {
+  return kuafu.service(fuxiMasterService, `nuwa://${cluster.name}/${FUXI_MASTER_SERVICE}/`);
+}
+
+const rounded = (value: number): string => String(Number(value.toFixed(2)));
+
+/** Verbs that ask Fuxi's master. */
+export const onFuxi = answerOn<FuxiMaster>(({ dir }, use) => inCluster(dir, (member) => use(fuxiMasterOf(member))));
+
+export function nodeTable(nodes: Awaited<ReturnType<FuxiMaster['nodes']>>['nodes']): string {
+  const titles = ['node', 'rack', right('cpu used'), right('cpu'), right('MiB used'), right('MiB'), right('containers')];
+  const isReserved = nodes.some(({ reservedFor }) => reservedFor);
+  const isTroubled = nodes.some(({ problem }) => problem);
+  return renderTable(
+    [...titles, ...(isReserved ? ['reserved for'] : []), ...(isTroubled ? ['gets no new work, because'] : [])],
+    nodes.map(({ id, rack, cpu, cpuUsed, memoryMiB, memoryMiBUsed, containers, reservedFor = [], problem = '' }) => [
+      ...[id, rack, rounded(cpuUsed), rounded(cpu), formatCount(memoryMiBUsed), formatCount(memoryMiB), formatCount(containers)],
+      ...(isReserved ? [reservedFor.join(', ')] : []),
+      ...(isTroubled ? [problem] : []),
+    ]),
+  );
+}
+
+export function groupTable(groups: readonly GroupState[]): string {
+  const shown = (amounts: Amounts | undefined): string =>
+    Object.entries(amounts ?? {})
+      .map(([name, amount]) => `${name}=${rounded(amount)}`)
+      .join(',') || '-';
+  const isLimited = groups.some(({ settings }) => settings.queryBytesMax !== undefined);
+  return renderTable(
+    [
+      ...['group', right('share'), right('containers'), right('wanted'), right('waits for'), right('weight')],
+      ...['minimum', 'maximum'],
+      ...(isLimited ? [right('a query reads')] : []),
+    ],
+    groups.map(({ name, settings: { min, max, weight = 1, queryBytesMax }, share, containers, waiting, waitingMs }) => [
+      ...[name, `${Math.round(100 * share)} %`, formatCount(containers), formatCount(waiting)],
+      ...[waitingMs === undefined ? '' : formatMs(waitingMs), rounded(weight), shown(min), shown(max)],
+      ...(isLimited ? [queryBytesMax === undefined ? 'all' : formatBytes(queryBytesMax)] : []),
+    ]),
+  );
+}
+
+export function describeRequests(requests: readonly (Explanation & { expectedMs?: number })[]): string {
+  return requests
+    .map(({ taskWorkflowId, task, want, held, why, holders = [], expectedMs, takenBackMs }) => {
+      const name = task ?? taskWorkflowId;
+      if (why === undefined) return `${name}: has all ${want} containers that it wants`;
+      const lines = [`${name}: ${why}`];
+      if (held > 0 && !why.startsWith('holds')) lines.push(`  holds ${held} of ${want}`);
+      if (holders.length > 0)
+        lines.push(`  held by ${holders.map((holder) => `${holder.taskWorkflowId} (${holder.containers})`).join(', ')}`);
+      if (takenBackMs !== undefined) lines.push(`  next container in about ${formatMs(takenBackMs)} or less`);
+      if (expectedMs !== undefined)
+        lines.push(`  next container in about ${formatMs(expectedMs)}, if what is before it goes on as fast as until now`);
+      return lines.join('\n');
+    })
+    .join('\n');
+}
+
+export function forecastTable(forecasts: readonly (Forecast & { task: string; want: number })[]): string {
+  return forecasts
+    .map(({ task, want, now, takenBack, why }) => {
+      const start = `${task}: ${now} of ${want} ${want === 1 ? 'container' : 'containers'} at once`;
+      const back = takenBack > 0 ? `\n  others give back ${takenBack}` : '';
+      return why === undefined ? start : `${start}; ${why}${back}`;
+    })
+    .join('\n');
+}

@@ -1,0 +1,102 @@
+/** Makes the document with which a job runs again: `feitian job retry` and `run-again`. */
+import type { WorkflowExecutionDescription } from '@temporalio/client';
+import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
+import { parseJob } from '../../../services/fuxi/core/document.ts';
+import { withDate } from '../../../services/fuxi/core/job-dates.ts';
+import { withScheduleFields } from '../../../services/fuxi/core/run-identity.ts';
+import { hasEnded } from '../../temporal/running-workflows.ts';
+import { asTyped, UsageError } from '../../terminal/action.ts';
+import { ask } from '../../terminal/ask.ts';
+import { documentOf, existingJob } from './existing-job.ts';
+import type { Fields } from './job-values.ts';
+import type { PackedPrograms } from './local-programs.ts';
+import { assertMaySteer } from './may-steer.ts';
+import { type PresentPrograms, presentPrograms } from './present-programs.ts';
+import { type JobSource, type SentJob, sendPrograms, warnOfOldSchedule } from './send-job.ts';
+import type { Temporal } from '../../connect/temporal.ts';
+
+const HOURS_KEPT = FAILED_KEPT_MS / 3_600_000;
+
+export interface AgainOptions {
+  dir: string;
+  program?: 'new' | 'old';
+}
+
+const say = (text: string): void => void process.stderr.write(asTyped(`feitian: ${text}\n`));
+
+/** Errors: the job runs, has succeeded, left nothing to continue from, or has a document with mistakes. */
+export async function retriedJob(at: Temporal, id: string, { dir, program }: AgainOptions): Promise<SentJob> {
+  const run = await existingJob(at.client, id);
+  const refusal = whyNoRetry(id, run.status.name, run.closeTime && Date.now() - run.closeTime.getTime());
+  if (refusal) throw new Error(refusal);
+  const { job, present } = await sentJobOf(at, run);
+  const chosen = program ?? (present.state === 'changed' ? await askWhich(id) : 'old');
+  if (present.state === 'unknown' && program === 'new') throw noPrograms(present.why);
+  if (present.state === 'unknown' && !program) say(`it runs with the programs that were sent, which can't be compared: ${present.why}`);
+  if (present.state !== 'changed' || chosen === 'old') return { ...job, document: { ...job.document, retryOf: run.runId } };
+  say('all tasks run again, since those that had finished had the old programs');
+  return { ...job, document: await sendNew(at, present.packed, dir) };
+}
+
+/** The same document and date, with the programs as they are now. */
+export async function repeatedJob(at: Temporal, id: string, { dir, program }: AgainOptions): Promise<SentJob> {
+  const run = await existingJob(at.client, id);
+  if (!hasEnded(run.status.name)) throw new Error(notEnded(id));
+  const { job, present } = await sentJobOf(at, run);
+  if (present.state === 'same' || program === 'old') return job;
+  if (present.state === 'unknown') throw noPrograms(present.why);
+  return { ...job, document: await sendNew(at, present.packed, dir) };
+}
+
+async function sendNew({ client }: Temporal, packed: PackedPrograms, dir: string): Promise<Fields> {
+  const document = await sendPrograms(packed, dir);
+  await warnOfOldSchedule(client, document);
+  return document;
+}
+
+const noPrograms = (why: string): Error =>
+  new Error(`the new programs can't be found: ${why}. Add --program old, or use: feitian job submit FILE`);
+
+async function sentJobOf(
+  { client, cluster }: Temporal,
+  run: WorkflowExecutionDescription,
+): Promise<{ job: SentJob; present: PresentPrograms }> {
+  const { workflowId: id, searchAttributes, startTime, memo } = run;
+  const { retryOf: _, submitter: __, ...given } = await documentOf(client, run);
+  if (!parseJob(given).ok)
+    throw new Error(
+      `the document of ${id} has mistakes; see them with: feitian job status ${id}, correct it, and use: feitian job submit FILE`,
+    );
+  await assertMaySteer(cluster, id, given);
+  const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
+  const job = {
+    document: withDate(withScheduleFields(given, memo), planned.getTime()) as Fields,
+    source: memo?.source as JobSource | undefined,
+  };
+  const present = await presentPrograms(job, cluster.name);
+  const { date } = job.document;
+  if (present.isEdited)
+    say(
+      `${job.source!.file} has changed since, but this runs the document as it was. To run the new one: feitian job submit FILE${date ? ` --date ${date}` : ''}`,
+    );
+  return { job, present };
+}
+
+async function askWhich(id: string): Promise<'new' | 'old'> {
+  const changed = `the programs of ${id} have changed since they were sent`;
+  const chosen = await ask(`${changed}. Run the new or the old ones?`);
+  if (chosen === 'new' || chosen === 'old') return chosen;
+  throw new UsageError(`${changed}; add --program new, or --program old`);
+}
+
+const notEnded = (id: string): string =>
+  `${id} has not ended; see it with: feitian job watch ${id}, or end it with: feitian job cancel ${id}`;
+
+function whyNoRetry(id: string, status: string, endedForMs = 0): string | undefined {
+  const fromStart = `to run all of it, use: feitian job run-again ${id}`;
+  if (status === 'COMPLETED') return `${id} has succeeded, so no task is left; ${fromStart}`;
+  if (!hasEnded(status)) return notEnded(id);
+  if (status !== 'FAILED') return `${id} did not fail, but was ended (${status.toLowerCase()}), and keeps nothing; ${fromStart}`;
+  if (endedForMs >= FAILED_KEPT_MS) return `${id} failed more than ${HOURS_KEPT} hours ago, and its files are removed; ${fromStart}`;
+  return undefined;
+}

@@ -1,0 +1,41 @@
+import type { Client } from '@temporalio/client';
+import { shellWords } from '../../../services/base/shell-words.ts';
+import { clientSchedules, type JobSchedule, jobSchedules } from '../../temporal/job-schedules.ts';
+import { BUFFER_MAX, isBufferFull, leftOutRuns } from '../../temporal/left-out-runs.ts';
+import type { HealthProblem } from '../shennong/health-checks.ts';
+import { backfillCommand } from './schedule-view.ts';
+import { formatCount } from '../../terminal/units.ts';
+
+/** Runs that were left out, or wait for the one before. Also of schedules that a Temporal client has made. */
+export async function scheduleProblems(client: Client): Promise<HealthProblem[]> {
+  const problems: HealthProblem[] = [];
+  for (const schedule of await jobSchedules(client)) {
+    const makeUp = (date: string): string => `feitian ${backfillCommand(schedule.name, date, date)}`;
+    problems.push(...(await problemsOf(client, schedule, 'feitian job schedules', makeUp)));
+  }
+  for (const schedule of await clientSchedules(client)) {
+    // One with a limited number of runs has times at which it is not meant to run.
+    if (schedule.described.raw.schedule?.state?.limitedActions) continue;
+    const show = `temporal schedule describe --schedule-id ${shellWords([schedule.name])}`;
+    problems.push(...(await problemsOf(client, schedule, show, (date) => `start its document with "date": "${date}"`)));
+  }
+  return problems;
+}
+
+async function problemsOf(client: Client, schedule: JobSchedule, show: string, makeUp: (date: string) => string): Promise<HealthProblem[]> {
+  const { name, described } = schedule;
+  if (described.state.paused) return [];
+  if (isBufferFull(schedule))
+    return [
+      {
+        problem: `${formatCount(BUFFER_MAX)} runs of the schedule of ${name} wait, so Temporal leaves out all later ones`,
+        advice: `see: ${show}`,
+      },
+    ];
+  const [run] = await leftOutRuns(client, schedule);
+  if (!run) return [];
+  const problem = `the schedule of ${name} has not started its run of ${run.date}`;
+  return run.waits
+    ? [{ problem: `${problem}, which waits for the one before`, advice: `see: ${show}` }]
+    : [{ problem, advice: `to make up for it: ${makeUp(run.date)}` }];
+}

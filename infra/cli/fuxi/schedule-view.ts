@@ -1,0 +1,61 @@
+import { localTime } from '../../../services/fuxi/core/job-dates.ts';
+import type { JobSchedule } from '../../temporal/job-schedules.ts';
+import { BUFFER_MAX } from '../../temporal/left-out-runs.ts';
+import { renderTable } from '../../terminal/table.ts';
+import { formatCount, quantity } from '../../terminal/units.ts';
+
+export interface ShownSchedule {
+  name: string;
+  cron: string;
+  timezone: string;
+  paused: boolean;
+  /** Local times, in its own time zone. */
+  next: string[];
+  last?: { id: string; status: string };
+  /** Runs that were later than `catchUp` allows. */
+  missed: number;
+  /** Runs that were left out because the one before had not ended. */
+  skipped: number;
+  /** Runs that were left out because too many were waiting. */
+  dropped: number;
+}
+
+const NEXT_MAX = 3;
+
+export function shownSchedule({ name, document, described: { info, state, raw } }: JobSchedule): ShownSchedule {
+  const { schedule, timezone = 'UTC' } = document as { schedule?: { cron: string }; timezone?: string };
+  return {
+    name,
+    cron: schedule?.cron ?? '',
+    timezone,
+    paused: state.paused,
+    next: state.paused ? [] : info.nextActionTimes.slice(0, NEXT_MAX).map((time) => localTime(timezone, time.getTime())),
+    missed: info.numActionsMissedCatchupWindow,
+    skipped: info.numActionsSkippedOverlap,
+    dropped: Number(raw.info?.bufferDropped ?? 0),
+  };
+}
+
+export const backfillCommand = (name: string, from: string, to: string): string =>
+  `job schedules backfill ${name} --from ${from} --to ${to}`;
+
+const spoken = (date: string): string => date.replace('T', ' ');
+
+export const describeSchedule = ({ name, paused, next, timezone }: ShownSchedule): string =>
+  paused
+    ? `${name} is paused; go on with: feitian job schedules resume ${name}`
+    : `${name} runs next at ${next.map(spoken).join(', ')} (${timezone})`;
+
+export function scheduleTable(schedules: readonly ShownSchedule[]): string {
+  if (schedules.length === 0) return 'there are no schedules; make one with: feitian job schedule FILE "15 2 * * *"';
+  const rows = schedules.map(({ name, cron, timezone, paused, next: [next = ''], last }) => [
+    ...[name, cron, timezone, paused ? 'paused' : spoken(next)],
+    ...[last?.id ?? '', last?.status ?? ''],
+  ]);
+  const leftOut = schedules.flatMap(({ name, missed, skipped, dropped }) => [
+    ...(missed > 0 ? [`${name} has left out ${quantity(missed, 'run')} that could not start in time`] : []),
+    ...(skipped > 0 ? [`${name} has left out ${quantity(skipped, 'run')} because the one before had not ended`] : []),
+    ...(dropped > 0 ? [`${name} has left out ${quantity(dropped, 'run')} because ${formatCount(BUFFER_MAX)} were waiting already`] : []),
+  ]);
+  return [renderTable(['job', 'schedule', 'time zone', 'next', 'last run', 'status'], rows), ...leftOut].join('\n');
+}

@@ -1,0 +1,59 @@
+/** From a job document in a file to one that a workflow can take, with its programs in Pangu. */
+import { basename, dirname, resolve } from 'node:path';
+import type { Client } from '@temporalio/client';
+import { findSchedule } from '../../temporal/job-schedules.ts';
+import { asTyped } from '../../terminal/action.ts';
+import { clusterIn, withPangu } from '../../connect/cluster.ts';
+import { type Completing, readJobDocument } from './job-document.ts';
+import type { Fields } from './job-values.ts';
+import { type PackedPrograms, sendArchives } from './local-programs.ts';
+
+/** Where a job came from. It is kept in the memo of its workflow, to find its programs again. */
+export interface JobSource {
+  directory: string;
+  /** Absent for standard input. */
+  file?: string;
+}
+
+export interface SentJob {
+  document: Fields;
+  source?: JobSource | undefined;
+}
+
+export async function sendJob(file: string, dir: string, complete: Completing): Promise<SentJob> {
+  const { name } = await clusterIn(dir);
+  const packed = await readJobDocument(file, name, complete);
+  const source = file === '-' ? { directory: resolve() } : { directory: resolve(dirname(file)), file: resolve(file) };
+  return { document: await sendPrograms(packed, dir), source };
+}
+
+export const APPLY_AGAIN = 'to change that, use `feitian job apply` or `feitian job schedule` again';
+
+/** Whoever mends a job by hand may forget its schedule. */
+export async function warnOfOldSchedule(client: Client, document: Fields): Promise<void> {
+  const workOf = ({ tasks, pipes, programs }: Fields): string => JSON.stringify([tasks, pipes, programs]);
+  const schedule = await findSchedule(client, document.name as string);
+  if (!schedule || workOf(schedule.document) === workOf(document)) return;
+  process.stderr.write(asTyped(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${APPLY_AGAIN}\n`));
+}
+
+const NAMES_SHOWN_MAX = 20;
+
+/** @returns the document as it is submitted */
+export async function sendPrograms(
+  { document, archives, images, tooLarge, missing, warnings }: PackedPrograms,
+  dir: string,
+): Promise<Fields> {
+  if (tooLarge.length > 0) process.stderr.write(`feitian: not sent, because programs have at most 16 MiB: ${tooLarge.join(', ')}\n`);
+  if (missing.length > 0)
+    process.stderr.write(`feitian: not beside the document: ${missing.join(', ')}. The nodes look among their own programs\n`);
+  for (const warning of warnings)
+    process.stderr.write(`feitian: ${warning}. If the task needs those files, give it a "package" or a side input\n`);
+  const names = [...archives.flatMap(({ names }) => names), ...images.map(({ file }) => basename(file))];
+  if (names.length > 0) {
+    const more = names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : '';
+    process.stderr.write(`feitian: sending ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more} with the job\n`);
+    await withPangu(dir, (pangu) => sendArchives(pangu, archives, images));
+  }
+  return document as Fields;
+}

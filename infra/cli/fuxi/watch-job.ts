@@ -1,0 +1,75 @@
+import type { WorkflowHandle } from '@temporalio/client';
+import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
+import { waitLines } from '../../../services/fuxi/core/details.ts';
+import { followProgress } from '../../temporal/follow-workflow.ts';
+import { progressLine } from './job-view.ts';
+import { type Bar, createPicture, type Picture } from '../../terminal/picture.ts';
+import { formatBytes, formatMs, quantity } from '../../terminal/units.ts';
+
+export type JobPicture = Picture<JobProgress>;
+
+export interface WatchOptions {
+  /** Time between two queries. @default 300 */
+  intervalMs?: number;
+  /** Where to draw the progress. @default standard error */
+  picture?: JobPicture;
+  /** Called with every progress. */
+  onProgress?: (progress: JobProgress) => void;
+  signal?: AbortSignal;
+}
+
+/** Shows the progress of a job until it has ended. Get its result from `handle.result()`. */
+export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {}): Promise<void> {
+  const { picture = createJobPicture(process.stderr), onProgress, ...following } = options;
+  const told = new Set<string>();
+  const seen = (progress: JobProgress): undefined => {
+    picture.show(progress);
+    for (const line of [...notesOf(progress), ...waitLines(progress.tasks)].filter((each) => !told.has(each))) {
+      told.add(line);
+      picture.say(line);
+    }
+    onProgress?.(progress);
+  };
+  await followProgress(handle, seen, following).finally(() => picture.stop());
+}
+
+const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ? [`it starts after ${waitsFor.join(', ')}`] : notes);
+
+/** How long a job that nobody waits for is asked how it reads its files. */
+const PLANNING_MS_MAX = 10_000;
+
+/** Prints what people should know of the plan of a job, as soon as it is there. */
+export async function tellNotes(handle: WorkflowHandle, picture: JobPicture = QUIET): Promise<void> {
+  const seen = (progress: JobProgress): boolean => {
+    if (progress.phase === 'planning') return false;
+    for (const note of notesOf(progress)) picture.say(note);
+    return true;
+  };
+  await followProgress(handle, seen, { signal: AbortSignal.timeout(PLANNING_MS_MAX) });
+}
+
+/** Shows no progress, only messages about what keeps the job waiting. */
+export const QUIET: JobPicture = { show: () => {}, say: (text) => void process.stderr.write(`${text}\n`), stop: () => {} };
+
+/** Draws a bar for each task on a terminal. Elsewhere prints one line per change. */
+export const createJobPicture = (stream: NodeJS.WriteStream): JobPicture => createPicture(stream, progressLine, taskBars);
+
+function taskBars({ tasks }: JobProgress): Record<string, Bar> {
+  const width = Math.max(...Object.keys(tasks).map((name) => name.length));
+  const bars = Object.entries(tasks).map(([name, task]): [string, Bar] => {
+    const share = task.instances === 0 ? 0 : task.done / task.instances;
+    return [name, { label: name.padEnd(width), share, figures: taskFigures(task) }];
+  });
+  return Object.fromEntries(bars);
+}
+
+function taskFigures(task: TaskProgress): string {
+  const parts = [`${task.done}/${task.instances}`];
+  if (task.running > 0) parts.push(`${task.running} running`);
+  if (task.bytesIn > 0) parts.push(formatBytes(task.bytesIn));
+  if (task.failedAttempts > 0) parts.push(`${task.failedAttempts} failed`);
+  if (task.backups > 0) parts.push(quantity(task.backups, 'backup'));
+  if (task.rerun > 0) parts.push(`${task.rerun} made again`);
+  if (task.startedAtMs !== undefined) parts.push(formatMs((task.finishedAtMs ?? Date.now()) - task.startedAtMs));
+  return parts.join(', ');
+}

@@ -1,0 +1,51 @@
+/** Problems of a group, one line each, for people and for probes. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { KuafuClient } from '../../../services/kuafu/contract.ts';
+import { askGroup, type GroupView, viewOf } from '../../connect/nuwa-group.ts';
+import { quantity } from '../../terminal/units.ts';
+
+export function problemsOf({ leader, servers }: GroupView): string[] {
+  const problems = servers.flatMap(({ id, state, status, problem }) => {
+    if (state === 'silent') return [`${id} does not answer${problem ? `: ${problem}` : ''}`];
+    const told = (status?.problems ?? []).map((each) => `${id}: ${each}`);
+    if (status?.writable === false && told.length === 0) told.push(`${id} cannot write its log`);
+    if (state === 'outsider' && told.length === 0) told.push(`${id} answers and is not in the group`);
+    return told;
+  });
+  if (leader === undefined) problems.push('no leader: nothing can be changed until more than half of the servers can reach each other');
+  const leading = servers.filter(({ status }) => status?.role === 'leader').map(({ id, status }) => `${id} ${status!.term}`);
+  if (new Set(leading.map((each) => each.split(' ')[1])).size < leading.length)
+    problems.push(`several leaders in the same term: ${leading.join(', ')}`);
+  return problems;
+}
+
+/** Followers of a busy group are always a few dozen entries behind. More than this means that a follower cannot keep up. */
+const LAG_ENTRIES_MAX = 10_000;
+
+/** Also reports followers that lag, which is harmless as long as the leader lives. */
+export function strictProblemsOf(view: GroupView): string[] {
+  const lags = view.servers.filter(({ state, lag = 0 }) => state !== 'silent' && lag > LAG_ENTRIES_MAX);
+  return [...problemsOf(view), ...lags.map(({ id, lag }) => `${id} lags by ${quantity(lag!, 'entry', 'entries')}`)];
+}
+
+/** A healthy server has everything that is committed now well within this time. */
+const CATCH_UP_MS_MAX = 5_000;
+const ASK_AGAIN_MS = 100;
+
+/** Waits until all servers have what the leader has committed now. `late` lists the servers that do not get there in time. */
+export async function caughtUp(
+  kuafu: KuafuClient,
+  addresses: readonly string[],
+  { waitMs = CATCH_UP_MS_MAX }: { waitMs?: number } = {},
+): Promise<{ view: GroupView; late: { id: string; appliedIndex: number; wanted: number }[] }> {
+  let wanted: number | undefined;
+  for (const untilMs = performance.now() + waitMs; ; await delay(ASK_AGAIN_MS)) {
+    const view = viewOf(await askGroup(kuafu, addresses));
+    wanted ??= view.servers.find(({ id }) => id === view.leader)?.status?.commitIndex;
+    if (wanted === undefined) return { view, late: [] };
+    const late = view.servers.flatMap(({ id, state, status }) =>
+      status && state !== 'outsider' && status.appliedIndex < wanted! ? [{ id, appliedIndex: status.appliedIndex, wanted: wanted! }] : [],
+    );
+    if (late.length === 0 || performance.now() > untilMs) return { view, late };
+  }
+}

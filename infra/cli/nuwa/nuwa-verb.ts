@@ -1,0 +1,158 @@
+/** How the `feitian nuwa` commands reach a group: that of the local cluster, or any other by the addresses of its servers. */
+import { type Command, Option } from 'commander';
+import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { silentLogger } from '../../../services/base/log.ts';
+import type { KuafuClient } from '../../../services/kuafu/contract.ts';
+import type { Identity } from '../../../services/kuafu/guard-contract.ts';
+import type { NuwaClient } from '../../../services/nuwa/contract.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { answerOn } from '../../terminal/answer.ts';
+import { clusterIn } from '../../connect/cluster.ts';
+import { commandIdentity } from '../../connect/identity.ts';
+import { commandCertificate } from '../../connect/machine-tls.ts';
+import { readInput } from '../../terminal/read-input.ts';
+import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+
+export interface NuwaOptions extends VerbOptions {
+  nuwa?: string;
+}
+
+/** Defines a command that talks to a Nuwa group. */
+export function nuwaVerb(parent: Command, usage: string, description: string, ...examples: string[]): Verb {
+  return verb(parent, usage, description, ...examples).addOption(
+    new Option('--nuwa <host:port,…>', 'use these Nuwa servers instead of those of the local cluster').env('FEITIAN_NUWA'),
+  );
+}
+
+export interface Group {
+  /** Name of the cluster. */
+  cluster: string;
+  /** Each is `tcp://host:port` or `tls://host:port`. */
+  addresses: string[];
+  /** The identity to call with. */
+  identity: Identity | undefined;
+}
+
+export async function groupOf({ dir, nuwa }: NuwaOptions): Promise<Group> {
+  if (nuwa === undefined) {
+    const known = await clusterIn(dir).catch((error: unknown) => {
+      throw hasCode(error, 'NotRunning')
+        ? new Error(`${messageOf(error)}, or give the servers of a group with --nuwa`, { cause: error })
+        : error;
+    });
+    return {
+      cluster: known.name,
+      addresses: known.nuwa.kuafu.map((address) => asAddress(address)),
+      identity: await commandIdentity(known),
+    };
+  }
+  const given = nuwa.split(',').filter((part) => part.trim() !== '');
+  const wrong = given.find((part) => !/^((tcp|tls):\/\/)?[^/\s]+:\d{1,5}$/.test(part.trim()));
+  if (given.length === 0 || wrong !== undefined) throw new UsageError(`--nuwa ${nuwa} is not a list of host:port, separated by commas`);
+  const own = await clusterIn(dir).catch(() => undefined);
+  return {
+    cluster: process.env.FEITIAN_CLUSTER || own?.name || 'local',
+    addresses: given.map((part) => asAddress(part.trim(), schemeOf(own))),
+    identity: await commandIdentity(own),
+  };
+}
+
+export const asAddress = (text: string, scheme: 'tcp' | 'tls' = 'tcp'): string => (text.includes('://') ? text : `${scheme}://${text}`);
+
+/** The scheme of addresses that are given without one: TLS if there is a certificate. */
+export const schemeOf = (cluster: Pick<ClusterInfo, 'tls'> | undefined): 'tcp' | 'tls' => (commandCertificate(cluster) ? 'tls' : 'tcp');
+
+/** A group with a leader answers at once. An election takes seconds. */
+const CONNECT_MS_MAX = 10_000;
+/** After this time, print what we wait for. */
+const PATIENCE_MS = 2_000;
+
+/** Connects to the group, runs `use`, and ends the session. */
+export async function withNuwa<T>(
+  options: NuwaOptions,
+  use: (nuwa: NuwaClient) => Promise<T>,
+  session: { ttlMs?: number } = {},
+): Promise<T> {
+  const { cluster, addresses, identity } = await groupOf(options);
+  const { connectNuwa } = await import('../../../services/nuwa/client.ts');
+  const tell = setTimeout(() => process.stderr.write(`feitian: waiting for Nuwa at ${addresses.join(', ')} …\n`), PATIENCE_MS);
+  const connecting = connectNuwa({
+    addresses,
+    cluster,
+    creator: 'feitian',
+    identity,
+    timeoutMs: CONNECT_MS_MAX,
+    log: silentLogger,
+    ...(session.ttlMs === undefined ? {} : { ttlMs: session.ttlMs }),
+  });
+  try {
+    const nuwa = await connecting.finally(() => clearTimeout(tell));
+    try {
+      return await use(nuwa);
+    } finally {
+      await nuwa.close();
+    }
+  } catch (error) {
+    throw withHint(error, options);
+  }
+}
+
+/** With --nuwa the general hint, `feitian status`, would show the local cluster, which has nothing to do with this group. */
+function withHint(error: unknown, { nuwa }: NuwaOptions): unknown {
+  if (nuwa === undefined || !hasCode(error, 'Unavailable', 'DeadlineExceeded')) return error;
+  return new Error(`${messageOf(error)} (see which of its servers answer with: feitian nuwa status --nuwa ${nuwa})`, { cause: error });
+}
+
+/** Runs `use` with a client that can call each server by its address. */
+export async function withServers<T>(options: NuwaOptions, use: (kuafu: KuafuClient, addresses: string[]) => Promise<T>): Promise<T> {
+  const { addresses, identity } = await groupOf(options);
+  return await callingServers(identity, (kuafu) => use(kuafu, addresses));
+}
+
+export async function callingServers<T>(identity: Identity | undefined, use: (kuafu: KuafuClient) => Promise<T>): Promise<T> {
+  const { createKuafuClient } = await import('../../../services/kuafu/client.ts');
+  const kuafu = createKuafuClient({ identity, log: silentLogger });
+  try {
+    return await use(kuafu);
+  } finally {
+    await kuafu.close();
+  }
+}
+
+/** Verbs that read or change the tree. */
+export const onNuwa = answerOn<NuwaClient, NuwaOptions>(withNuwa);
+
+/** Verbs that ask the servers themselves. */
+export const onServers = answerOn<{ kuafu: KuafuClient; addresses: string[] }, NuwaOptions>((options, use) =>
+  withServers(options, (kuafu, addresses) => use({ kuafu, addresses })),
+);
+
+/** `ls` prints a node with children as `a/`, so accept `/a/` for `/a`. The servers refuse other invalid paths. */
+export const nodePath = (path: string): string => (path.length > 1 && path.endsWith('/') ? path.slice(0, -1) : path);
+
+/** Reads the value for a node from the argument, from standard input (`-`) or from a file. */
+export async function readValue(value: string | undefined, file: string | undefined): Promise<Uint8Array | undefined> {
+  if (value !== undefined && file !== undefined) throw new UsageError('give the value, or --file, not both');
+  if (file !== undefined) return await readInput(file);
+  if (value === '-') return await readInput(value);
+  return value === undefined ? undefined : Buffer.from(value);
+}
+
+/** Returns the value as JSON if it is JSON, else as text, else as base64. */
+export function valueAsJson(value: Uint8Array): { value: unknown } | { base64: string } {
+  const text = asText(value);
+  if (text === undefined) return { base64: Buffer.from(value).toString('base64') };
+  try {
+    return { value: JSON.parse(text) };
+  } catch {
+    return { value: text };
+  }
+}
+
+/** Returns undefined for binary data. */
+export function asText(value: Uint8Array): string | undefined {
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  const text = bytes.toString('utf8');
+  return Buffer.from(text, 'utf8').equals(bytes) ? text : undefined;
+}

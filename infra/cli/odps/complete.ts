@@ -1,0 +1,47 @@
+import { quotedName } from '../../../services/datasets/duckdb/database.ts';
+import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
+import { DEFAULT_SCHEMA, partsOf } from '../../../services/odps/core/table-name.ts';
+
+/** What can be completed in front of the cursor: `text` is its beginning. */
+export interface Typed {
+  /** `column`: of the table `table`. `command`: of the shell, such as `\d`. */
+  kind: 'path' | 'name' | 'column' | 'command';
+  text: string;
+  table?: string;
+}
+
+export function typedIn(before: string): Typed {
+  const last = sqlTokens(before).at(-1);
+  if (last?.kind === 'open' && /['"]/.test(before[last.start]!)) return { kind: 'path', text: before.slice(last.start + 1) };
+  if (/^\s*\\\w*$/.test(before)) return { kind: 'command', text: before.trim() };
+  const [, table, text = ''] = /(?:([\p{L}_][\p{L}\p{N}_$]*)\.)?([\p{L}\p{N}_$]*)$/u.exec(before) ?? [];
+  return table === undefined ? { kind: 'name', text } : { kind: 'column', text, table };
+}
+
+const WORDS =
+  `all and any as asc avg between by case cast copy count create cross delete desc describe distinct drop else end except exists explain false filter from
+full function functions group having in inner insert interval into intersect is join left like limit max min not null offset on or order outer over
+overwrite partition pivot qualify replace right sample select set show sum summarize table tables then true union update using values view when where
+window with`.split(/\s+/);
+
+export interface KnownTable {
+  name: string;
+  columns: readonly string[];
+}
+
+/** Words of SQL, schemas, tables and columns that begin so. */
+export function namesFor({ kind, text, table }: Typed, tables: readonly KnownTable[]): string[] {
+  const parts = tables.map(({ name }) => partsOf(name));
+  const before = table?.toLowerCase();
+  const own = tables.filter((_, i) => parts[i]!.table === before);
+  const ofSchema = parts.filter(({ schema }) => schema === before).map((each) => each.table);
+  const columns = (own.length > 0 ? own : tables).flatMap((each) => each.columns);
+  const first = parts.map(({ schema, table }) => (schema === DEFAULT_SCHEMA ? table : schema));
+  const names = (kind !== 'column' ? [...first, ...columns] : ofSchema.length > 0 ? ofSchema : columns).map(inSql);
+  const isLoud = text !== '' && text === text.toUpperCase();
+  const words = kind === 'column' ? [] : WORDS.map((word) => (isLoud ? word.toUpperCase() : word));
+  const found = [...names, ...words].filter((name) => name.toLowerCase().startsWith(text.toLowerCase()));
+  return [...new Set(found)].sort();
+}
+
+const inSql = (name: string): string => (/^[\p{L}_][\p{L}\p{N}_$]*$/u.test(name) ? name : quotedName(name));

@@ -1,0 +1,40 @@
+import { READERS } from '../../../services/odps/core/read-file-options.ts';
+import { sqlTokens, type Token } from '../../../services/odps/core/sql-tokens.ts';
+import { is, isDistinctFrom } from '../../../services/odps/core/token-reader.ts';
+
+/** A table or query comes next. */
+const BEFORE_TABLES: readonly string[] = ['from', 'join', 'describe', 'desc', 'summarize'];
+/** What begins a query in brackets. Other brackets belong to functions, such as `extract(year from day)`. */
+const QUERIES: readonly string[] = ['select', 'from', 'with', 'describe', 'summarize', '('];
+/** What ends a list of tables. */
+const CLAUSES: readonly string[] = 'select where group order having limit offset window qualify using on union intersect except'.split(' ');
+
+/** Names of files where tables stand, as in `from 'sales.csv'` and `from read_csv('sales.csv')`. Names with `://` are in the cluster. */
+export function fileNames(sql: string): Token[] {
+  const found: Token[] = [];
+  /** For each open bracket: whether a table comes next, and whether a comma leads to another one. */
+  const levels = [{ isFunction: false, isNext: false, isList: false }];
+  const tokens = sqlTokens(sql);
+  for (const [i, token] of tokens.entries()) {
+    const { kind, value } = token;
+    const level = levels.at(-1)!;
+    const isRead = is(tokens[i - 1], '(') && Object.hasOwn(READERS, tokens[i - 2]?.value ?? '');
+    if (isRead && kind === 'string' && !value.includes('://')) found.push(token);
+    if (kind === 'symbol' && value === '(') {
+      const first = tokens[i + 1];
+      levels.push({ isFunction: !(first && first.kind !== 'string' && QUERIES.includes(first.value)), isNext: false, isList: false });
+      level.isNext = false;
+    } else if (kind === 'symbol' && value === ')') {
+      if (levels.length > 1) levels.pop();
+    } else if (level.isFunction) {
+    } else if (kind === 'word' && BEFORE_TABLES.includes(value) && !isDistinctFrom(tokens, i))
+      Object.assign(level, { isNext: true, isList: true });
+    else if (kind === 'symbol' && value === ',') level.isNext = level.isList;
+    else {
+      if (level.isNext && (kind === 'string' || kind === 'quoted') && !value.includes('://')) found.push(token);
+      level.isNext = false;
+      if (kind === 'word' && CLAUSES.includes(value)) level.isList = false;
+    }
+  }
+  return found;
+}

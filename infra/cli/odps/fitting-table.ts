@@ -1,0 +1,57 @@
+import { widthOf } from '../../../services/base/columns.ts';
+import { GrowingTable } from '../../terminal/growing-table.ts';
+import { shownName } from '../../terminal/shown.ts';
+import { type Column, columnOf } from '../../terminal/table.ts';
+
+/** So many rows decide whether a table fits. */
+const ROWS = 1_000;
+const BETWEEN_COLUMNS = 2;
+
+/** A table if it is no wider than the terminal. Otherwise each row is a record, with a line for each of its values. */
+export class FittingTable {
+  readonly #columns: readonly Column[];
+  readonly #write: (text: string) => Promise<boolean>;
+  readonly #widthMax: number;
+  readonly #table: GrowingTable;
+  /** Undefined when it is decided. */
+  #first: string[][] | undefined = [];
+  #records = 0;
+  #isTable = true;
+
+  constructor(columns: readonly (Column | string)[], widthMax: number, write: (text: string) => Promise<boolean>) {
+    this.#columns = columns.map(columnOf);
+    this.#widthMax = widthMax;
+    this.#write = write;
+    this.#table = new GrowingTable(columns, write);
+  }
+
+  /** @returns false when the reader has closed the pipe */
+  async add(row: string[]): Promise<boolean> {
+    if (!this.#first) return this.#isTable ? this.#table.add(row) : this.#record(row);
+    this.#first.push(row);
+    return this.#first.length < ROWS || this.#decide();
+  }
+
+  async end(): Promise<boolean> {
+    return (await this.#decide()) && (!this.#isTable || this.#table.end());
+  }
+
+  async #decide(): Promise<boolean> {
+    const rows = this.#first ?? [];
+    this.#first = undefined;
+    const widths = this.#columns.map(({ title }, i) =>
+      rows.reduce((width, row) => Math.max(width, widthOf(shownName(row[i]!))), widthOf(title)),
+    );
+    const width = widths.reduce((sum, each) => sum + each + BETWEEN_COLUMNS, -BETWEEN_COLUMNS);
+    if (rows.length > 0) this.#isTable = width <= this.#widthMax;
+    for (const row of rows) if (!(await this.add(row))) return false;
+    return true;
+  }
+
+  #record(row: readonly string[]): Promise<boolean> {
+    const titles = this.#columns.map(({ title }) => title);
+    const width = Math.max(...titles.map(widthOf));
+    const lines = titles.map((title, i) => `${title}${' '.repeat(width - widthOf(title))}  ${shownName(row[i]!)}`.trimEnd());
+    return this.#write(`${`-- row ${++this.#records} `.padEnd(Math.min(this.#widthMax, 40), '-')}\n${lines.join('\n')}\n`);
+  }
+}

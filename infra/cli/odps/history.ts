@@ -1,0 +1,62 @@
+import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { messageOf } from '../../../services/base/errors.ts';
+import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
+import type { Environment } from '../../temporal-config.ts';
+
+const STATEMENTS_MAX = 1_000;
+
+/** For the state of programs, as the XDG Base Directory Specification says. */
+export const historyPath = (env: Environment = process.env): string =>
+  join(env.XDG_STATE_HOME || join(env.HOME || homedir(), '.local', 'state'), 'feitian', 'sql-history');
+
+/** Statements of earlier shells, in a file that only this user can read. Several shells can add to it at the same time. */
+export class History {
+  readonly #path: string;
+  readonly #warn: (text: string) => void;
+  /** The last one first. */
+  readonly statements: readonly string[];
+
+  private constructor(path: string, statements: readonly string[], warn: (text: string) => void) {
+    this.#path = path;
+    this.statements = statements;
+    this.#warn = warn;
+  }
+
+  /** @param warn is told if the file can't be used. The shell works without it */
+  static async open(path: string, warn: (text: string) => void): Promise<History> {
+    const text = await readFile(path, 'utf8').catch((error) => {
+      if (error.code !== 'ENOENT') warn(`there is no history: ${messageOf(error)}`);
+      return '';
+    });
+    const all = text.split('\n').filter((line) => line !== '');
+    // With twice as many, shortening it is rarely needed.
+    if (all.length > 2 * STATEMENTS_MAX)
+      await writeFile(path, `${all.slice(-STATEMENTS_MAX).join('\n')}\n`, { mode: 0o600 }).catch(() => {}); // the next shell tries again
+    return new History(path, all.slice(-STATEMENTS_MAX).reverse(), warn);
+  }
+
+  async add(statement: string): Promise<void> {
+    try {
+      await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 });
+      await appendFile(this.#path, `${statement}\n`, { mode: 0o600 });
+    } catch (error) {
+      this.#warn(`the history was not stored: ${messageOf(error)}`);
+    }
+  }
+}
+
+/**
+ * A statement of several lines as one, which can be called back with a single key. Comments are left out, as the first one would hide the rest.
+ * @returns undefined if a text in it has several lines
+ */
+export function oneLine(sql: string): string | undefined {
+  let [line, end] = ['', 0];
+  for (const token of sqlTokens(sql)) {
+    if (token.start > end && line !== '') line += ' ';
+    line += sql.slice(token.start, token.end);
+    end = token.end;
+  }
+  return line.includes('\n') ? undefined : line;
+}

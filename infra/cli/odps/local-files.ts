@@ -1,0 +1,137 @@
+/** Files of this machine in queries: they are lent to the cluster, and the query gets the paths that they have there. */
+import { createReadStream } from 'node:fs';
+import { readdir, stat } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { FeitianError } from '../../../services/base/errors.ts';
+import { quoted } from '../../../services/datasets/duckdb/database.ts';
+import { LENT_BYTES_MAX } from '../../../services/odps/contract.ts';
+import { matcherOf } from '../../../services/pangu/client.ts';
+import { formatBytes, quantity } from '../../terminal/units.ts';
+import { fileNames } from './file-names.ts';
+import type { Odps } from './print-answer.ts';
+
+interface LocalFile {
+  path: string;
+  bytes: number;
+  modifiedAtMs: number;
+}
+
+interface Loan {
+  /** What it was made of: the same files are not sent twice. */
+  key: string;
+  /** In the cluster. */
+  directory: string;
+  /** On this machine, as it was written. */
+  from: string;
+  end(): void;
+}
+
+const WILD = /[*?[{]/;
+/** A name that ends so means a file, even if there is none. */
+const DATA = /\.(csv|tsv|txt|json|jsonl|ndjson|parquet|pq)(\.(gz|zst|bz2))?$/i;
+
+export interface NamedFile {
+  start: number;
+  end: number;
+  text: string;
+}
+
+/** Lends files as long as it is open. */
+export class LocalFiles {
+  readonly #odps: Odps;
+  readonly #tell: (text: string) => void;
+  readonly #loans: Loan[] = [];
+
+  /** @param tell gets what was sent */
+  constructor(odps: Odps, tell: (text: string) => void) {
+    this.#odps = odps;
+    this.#tell = tell;
+  }
+
+  /** Replacements for the names of files in a statement. */
+  async lend(sql: string): Promise<NamedFile[]> {
+    const edits: NamedFile[] = [];
+    for (const { value, start, end } of fileNames(sql)) {
+      const files = await filesAt(value);
+      if (files.length === 0 && DATA.test(value))
+        throw new FeitianError('UnknownTable', `there is no file ${value} here, in ${process.cwd()}`);
+      if (files.length === 0) continue;
+      const { directory } = await this.#loan(value, files);
+      const name = files.length > 1 ? '*' : sentName(files[0]!);
+      edits.push({ start, end, text: quoted(`${directory}/${name}`) });
+    }
+    return edits;
+  }
+
+  /** Names files in a message as the user did. */
+  named(message: string): string {
+    return this.#loans.reduce((text, { directory, from }) => {
+      const [, path] = /^pangu:\/\/[^/]+(\/.*)$/.exec(directory)!;
+      return text.replaceAll(`${directory}/`, from).replaceAll(`${path}/`, from);
+    }, message);
+  }
+
+  end(): void {
+    for (const loan of this.#loans.splice(0)) loan.end();
+  }
+
+  async #loan(name: string, files: readonly LocalFile[]): Promise<Loan> {
+    const key = JSON.stringify(files);
+    const known = this.#loans.find((loan) => loan.key === key);
+    if (known) return known;
+    const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
+    if (bytes > LENT_BYTES_MAX)
+      throw new FeitianError(
+        'TooLarge',
+        `${name} has ${formatBytes(bytes)}. Copy it into the cluster with \`feitian fs put\`, and name it there`,
+      );
+    const call = this.#odps.lend({});
+    // Its end is no failure of the command.
+    call.reply.catch(() => {});
+    for (const file of files) {
+      const body = { name: sentName(file) };
+      // Also an empty file has to be there.
+      await call.send(body);
+      for await (const piece of createReadStream(file.path, { highWaterMark: 1 << 18 })) await call.send(body, piece as Buffer);
+    }
+    call.end();
+    const answer = await call[Symbol.asyncIterator]().next();
+    if (answer.done)
+      throw await call.reply.then(
+        () => new Error('the cluster did not take the file'),
+        (error) => error,
+      );
+    this.#tell(`sent ${files.length === 1 ? name : quantity(files.length, 'file')} (${formatBytes(bytes)}) for this query`);
+    const loan = {
+      key,
+      directory: answer.value.body.directory,
+      from: name.slice(0, name.length - basename(name).length),
+      end: () => call.cancel(),
+    };
+    this.#loans.push(loan);
+    return loan;
+  }
+}
+
+/** Queries hide names that begin with `.` or `_`, and take some characters for wildcards. */
+const sentName = ({ path }: LocalFile): string =>
+  basename(path)
+    .replace(/^[._]/, 'x$&')
+    .replace(/[*?[\]{}\\]/g, '_');
+
+/** Wildcards can stand in the last part. */
+async function filesAt(name: string): Promise<LocalFile[]> {
+  const path = name.startsWith('~/') ? join(homedir(), name.slice(2)) : name;
+  const named = await fileAt(path);
+  if (named.length > 0 || !WILD.test(name)) return named;
+  const matches = matcherOf(basename(path));
+  const names = await readdir(dirname(path)).catch(() => []);
+  const found = names.filter((each) => !each.startsWith('.') && matches(each)).sort();
+  return (await Promise.all(found.map((each) => fileAt(join(dirname(path), each))))).flat();
+}
+
+async function fileAt(path: string): Promise<LocalFile[]> {
+  const found = await stat(path).catch(() => undefined);
+  return found?.isFile() ? [{ path, bytes: found.size, modifiedAtMs: found.mtimeMs }] : [];
+}

@@ -1,0 +1,58 @@
+import { silentLogger } from '../../../services/base/log.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import { ossOf } from '../../connect/oss.ts';
+import { type KnownTable, namesFor, typedIn } from './complete.ts';
+import { History, historyPath } from './history.ts';
+import { pathsFor } from './paths.ts';
+import { type Asking, type Odps, printAnswer } from './print-answer.ts';
+import { sqlShell } from './shell.ts';
+
+/** Runs the shell on this terminal until its user leaves. */
+export async function openShell(member: Membership, asking: Asking): Promise<void> {
+  const { cluster, kuafu, nuwa } = member;
+  let pangu: PanguClient | undefined;
+  const services = {
+    cluster: cluster.name,
+    async pangu() {
+      const { createPangu } = await import('../../../services/pangu/client.ts');
+      return (pangu ??= createPangu({ cluster: cluster.name, kuafu, nuwa, log: silentLogger }));
+    },
+    buckets: async () => (await ossOf(member).buckets({})).buckets.map(({ name }) => name),
+  };
+  let tables: Promise<KnownTable[]> | undefined;
+  const warn = (text: string): unknown => process.stderr.write(`feitian: ${text}\n`);
+  try {
+    await sqlShell({
+      input: process.stdin,
+      output: process.stdout,
+      history: await History.open(historyPath(), warn),
+      run(sql, signal) {
+        // It may make tables.
+        tables = undefined;
+        return printAnswer(asking, sql, signal);
+      },
+      async complete(before) {
+        const typed = typedIn(before);
+        if (typed.kind === 'command') return [['\\d', '\\q', '\\?'].filter((name) => name.startsWith(typed.text)), typed.text];
+        return [
+          typed.kind === 'path' ? await pathsFor(typed.text, services) : namesFor(typed, await (tables ??= readTables(asking.odps))),
+          typed.text,
+        ];
+      },
+    });
+  } finally {
+    await pangu?.close();
+  }
+}
+
+async function readTables(odps: Odps): Promise<KnownTable[]> {
+  const tables: KnownTable[] = [];
+  let names: string[] = [];
+  for await (const { body } of odps.query({ sql: 'show all tables' })) {
+    names = body.columns?.map(({ name }) => name) ?? names;
+    const [name, columns] = [names.indexOf('name'), names.indexOf('column_names')];
+    for (const row of body.rows) tables.push({ name: row[name] as string, columns: row[columns] as string[] });
+  }
+  return tables;
+}

@@ -1,0 +1,85 @@
+/** Prints the answer of a query while it arrives: as a table for people, or as data for programs. */
+
+import type { QueryColumn, QueryValue } from '../../../services/odps/contract.ts';
+import { writeOut } from '../pangu/copy/standard.ts';
+import { csvCell } from '../../terminal/csv.ts';
+import { JsonList } from '../../terminal/list-output.ts';
+import { right } from '../../terminal/table.ts';
+import { FittingTable } from './fitting-table.ts';
+
+export type SqlFormat = 'table' | 'csv' | 'json';
+
+/** Both return false when the reader has closed the pipe. */
+export interface SqlOutput {
+  add(row: readonly QueryValue[]): Promise<boolean>;
+  end(): Promise<boolean>;
+}
+
+const NUMBER = /^(U?(TINY|SMALL|BIG|HUGE)?INT(EGER)?|DECIMAL.*|FLOAT|DOUBLE)$/;
+
+export function sqlOutput(format: SqlFormat, columns: readonly QueryColumn[]): SqlOutput {
+  if (format === 'json') return jsonOutput(columns);
+  if (format === 'csv') return csvOutput(columns);
+  const { isTTY, columns: width } = process.stdout;
+  const table = new FittingTable(
+    columns.map(({ name, type }) => (NUMBER.test(type) ? right(name) : name)),
+    isTTY && width ? width : Number.POSITIVE_INFINITY,
+    writeOut,
+  );
+  let isEmpty = true;
+  return {
+    add: (row) => {
+      isEmpty = false;
+      return table.add(row.map((value) => textOf(value) ?? 'null'));
+    },
+    end: () => (isEmpty ? writeOut('no rows\n') : table.end()),
+  };
+}
+
+function jsonOutput(columns: readonly QueryColumn[]): SqlOutput {
+  const list = new JsonList();
+  // Columns of a result can have the same name, and keys can't.
+  const keys = uniqueNames(columns.map(({ name }) => name));
+  return {
+    add: (row) => list.add(Object.fromEntries(columns.map(({ type }, i) => [keys[i], numberIn(row[i]!, type)]))),
+    end: () => list.end(),
+  };
+}
+
+/** A second `id` is `id_1`. */
+function uniqueNames(names: readonly string[]): string[] {
+  const taken = new Set(names);
+  return names.map((name, i) => {
+    if (names.indexOf(name) === i) return name;
+    let n = 1;
+    while (taken.has(`${name}_${n}`)) n++;
+    taken.add(`${name}_${n}`);
+    return `${name}_${n}`;
+  });
+}
+
+/** Exact numbers come as text. They become numbers where a number of JSON has the same value. */
+function numberIn(value: QueryValue, type: string): QueryValue {
+  if (typeof value !== 'string' || !NUMBER.test(type)) return value;
+  const digits = value.replace(/^-|\./g, '').replace(/^0+/, '');
+  return digits.length <= EXACT_DIGITS && Number.isFinite(Number(value)) ? Number(value) : value;
+}
+
+/** A double holds all decimal numbers of so many digits. */
+const EXACT_DIGITS = 15;
+
+function csvOutput(columns: readonly QueryColumn[]): SqlOutput {
+  const line = (cells: readonly (string | undefined)[]): string => `${cells.map(csvCell).join(',')}\n`;
+  let head = line(columns.map(({ name }) => name));
+  const write = (text: string): Promise<boolean> => {
+    const all = head + text;
+    head = '';
+    return all === '' ? Promise.resolve(true) : writeOut(all);
+  };
+  return { add: (row) => write(line(row.map(textOf))), end: () => write('') };
+}
+
+function textOf(value: QueryValue): string | undefined {
+  if (value === null) return undefined;
+  return typeof value === 'object' ? JSON.stringify(value) : String(value);
+}

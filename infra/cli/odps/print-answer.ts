@@ -1,0 +1,77 @@
+import { widthOf } from '../../../services/base/columns.ts';
+import { FeitianError } from '../../../services/base/errors.ts';
+import type { ServiceClient } from '../../../services/kuafu/contract.ts';
+import { type odpsService, SqlError } from '../../../services/odps/contract.ts';
+import { EditedSql } from '../../../services/odps/core/edited-sql.ts';
+import { writeOut } from '../pangu/copy/standard.ts';
+import { formatCount } from '../../terminal/units.ts';
+import type { LocalFiles } from './local-files.ts';
+import { type SqlFormat, type SqlOutput, sqlOutput } from './output.ts';
+import { type StagesPicture, stagesPicture } from './stages-picture.ts';
+
+export type Odps = ServiceClient<typeof odpsService>;
+
+export interface Asking {
+  odps: Odps;
+  files: LocalFiles;
+  format: SqlFormat;
+  /** Statements are only explained. */
+  isExplained?: boolean;
+  quotaGroup?: string;
+}
+
+/** With its options, so that `analyze` can't follow. */
+const EXPLAIN = { start: 0, end: 0, text: 'explain (analyze false) ' };
+
+/** Prints the answer of one statement. @returns the number of its rows, or undefined when the reader has closed the pipe */
+export async function printAnswer(
+  { odps, files, format, isExplained, quotaGroup }: Asking,
+  sql: string,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const edited = new EditedSql(sql, 0, sql.length, [...(isExplained ? [EXPLAIN] : []), ...(await files.lend(sql))]);
+  let output: SqlOutput | undefined;
+  let picture: StagesPicture | undefined;
+  try {
+    const call = odps.query({ sql: edited.sql, ...(quotaGroup === undefined ? {} : { quotaGroup }) }, { signal });
+    for await (const { body } of call) {
+      if (body.stages) {
+        picture ??= stagesPicture();
+        picture.show(body.stages);
+        continue;
+      }
+      picture?.stop();
+      picture = undefined;
+      if (body.columns && body.columns.length > 0) output = sqlOutput(format, body.columns);
+      for (const row of body.rows) if (output && !(await output.add(row))) return undefined;
+    }
+    const { command, rows, notes } = await call.reply;
+    for (const note of notes) process.stderr.write(`feitian: ${files.named(note)}\n`);
+    const isRead = output
+      ? await output.end()
+      : format !== 'table' || (await writeOut(`${command}${rows > 0 ? `: ${formatCount(rows)} rows` : ''}\n`));
+    return isRead ? rows : undefined;
+  } catch (error) {
+    if (!(error instanceof SqlError)) throw error;
+    throw new FeitianError(error.code, files.named(withPlace(sql, edited.relocated(error))), { cause: error });
+  } finally {
+    picture?.stop();
+  }
+}
+
+/** Shows the line with the mistake, and points at it. */
+export function withPlace(sql: string, { reason, details }: SqlError): string {
+  const { position, hint } = details as { position?: number; hint?: string };
+  const lines = [reason];
+  if (position !== undefined) {
+    const before = [...sql]
+      .slice(0, position - 1)
+      .join('')
+      .split('\n');
+    const column = before.at(-1)!;
+    // Blanks as wide as the text above them, which can have tabs and Chinese letters.
+    const blanks = column.replace(/[^\t]/gu, (letter) => ' '.repeat(widthOf(letter)));
+    lines.push(`  ${sql.split('\n')[before.length - 1]}`, `  ${blanks}^`);
+  }
+  return [...lines, ...(hint === undefined ? [] : [hint])].join('\n');
+}

@@ -1,0 +1,108 @@
+import { createInterface } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
+import { describeError } from '../../terminal/action.ts';
+import { shownLines } from '../../terminal/shown.ts';
+import { formatMs, quantity } from '../../terminal/units.ts';
+import { type History, oneLine } from './history.ts';
+import { splitSql } from './split-sql.ts';
+
+const FIRST = 'sql> ';
+const NEXT = '...> ';
+const WELCOME = 'End each query with a semicolon. Ctrl-C ends a query, Ctrl-D leaves, \\? shows more.';
+const HELP = `\\d              tables
+\\d NAME         columns of a table, or of a file: \\d 'pangu://local/sales.csv'
+\\q              leave, as Ctrl-D does
+Tab             completes words, names and paths
+Up              earlier queries
+Files of this machine are read by their names: select * from 'sales.csv';`;
+
+export interface SqlShell {
+  input: Readable;
+  output: Writable;
+  history: Pick<History, 'statements' | 'add'>;
+  /** Prints the answer. @returns how many rows it has */
+  run(sql: string, signal: AbortSignal): Promise<number | undefined>;
+  /** @param before what was typed in front of the cursor. @returns what it can go on with, and the part of it that this replaces */
+  complete(before: string): Promise<[found: string[], text: string]>;
+}
+
+/** Reads statements from a terminal, each up to its semicolon, and runs them. Ctrl-C ends a query that runs, or else drops what was typed; Ctrl-D leaves. */
+export async function sqlShell({ input, output, history, run, complete }: SqlShell): Promise<void> {
+  const past = [...history.statements];
+  let typed = '';
+  let running: AbortController | undefined;
+  const lines = createInterface({
+    input,
+    output,
+    terminal: true,
+    prompt: FIRST,
+    history: [...past],
+    historySize: 1_000,
+    completer: (before: string, done: (error: null, found: [string[], string]) => void) =>
+      void complete(typed + before).then(
+        (found) => done(null, found),
+        () => done(null, [[], before]), // the cluster does not answer
+      ),
+  });
+  // Readline remembers single lines. People want whole statements back.
+  let remembered: string[] = [];
+  lines.on('history', (all) => {
+    remembered = all;
+  });
+  const remember = (unfinished: readonly string[]): void =>
+    void remembered.splice(0, remembered.length, ...unfinished.toReversed(), ...past);
+
+  const print = (text: string): unknown => output.write(`${text}\n`);
+  const ask = (): void => {
+    lines.setPrompt(typed === '' ? FIRST : NEXT);
+    lines.prompt();
+  };
+  const answer = async (sql: string): Promise<void> => {
+    const { signal } = (running = new AbortController());
+    const startedMs = performance.now();
+    try {
+      const rows = await run(sql, signal);
+      const time = formatMs(performance.now() - startedMs);
+      if (rows !== undefined) print(rows > 0 ? `${quantity(rows, 'row')}, ${time}` : time);
+    } catch (error) {
+      print(signal.aborted ? 'the query was cancelled' : shownLines(describeError(error)));
+    }
+    running = undefined;
+  };
+
+  lines.on('SIGINT', () => {
+    if (running) return running.abort();
+    typed = '';
+    // Readline keeps what was typed, and has no other way to drop it without deleting it from the screen.
+    Object.assign(lines, { line: '', cursor: 0 });
+    output.write('\n');
+    ask();
+  });
+  print(WELCOME);
+  ask();
+  for await (const line of lines) {
+    const command = typed === '' ? /^\s*(\\\S+|help|quit|exit)\s*(.*?)[\s;]*$/i.exec(line) : null;
+    if (command) {
+      const [, name, about] = command;
+      if (/^(\\q|quit|exit)$/i.test(name!)) break;
+      if (name === '\\d') await answer(about ? `describe ${about}` : 'show tables');
+      else print(HELP);
+      past.unshift(line);
+    } else {
+      const { statements, rest } = splitSql(`${typed}${line}\n`);
+      typed = rest === '' ? '' : `${rest}\n`;
+      for (const sql of statements) {
+        const whole = oneLine(sql);
+        if (whole !== undefined && `${whole};` !== past[0]) {
+          past.unshift(`${whole};`);
+          await history.add(`${whole};`);
+        }
+        await answer(sql);
+      }
+    }
+    remember(typed.split('\n').filter((part) => part !== ''));
+    ask();
+  }
+  lines.close();
+  output.write('\n');
+}

@@ -1,0 +1,67 @@
+import type { Command } from 'commander';
+import { UsageError } from '../../terminal/action.ts';
+import { size, wholeNumber } from '../shared/arguments.ts';
+import { bucketTable, type Oss, onOss, withOss } from '../../connect/oss.ts';
+import { runOssWork } from './oss-work.ts';
+import { userName } from '../shared/user-name.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { registerImport } from './oss-import.ts';
+
+/** `feitian oss …`: buckets and their quotas. Objects are used with S3 clients. */
+export function register(program: Command): void {
+  const oss = program.command('oss').description('object storage with the S3 protocol: buckets and their limits');
+
+  verb(oss, 'ls', 'list the buckets, how much is in them, and their limits', 'feitian oss ls', 'feitian oss ls --json').run(
+    onOss,
+    async (oss) => (await oss.buckets({})).buckets,
+    (buckets) => (buckets.length > 0 ? bucketTable(buckets) : 'there are no buckets; make one with: feitian oss mb'),
+  );
+
+  verb(oss, 'mb <bucket>', 'make a bucket', 'feitian oss mb photos').run(onOss, async (oss, bucket: string) => {
+    await oss.createBucket({ bucket });
+    return { bucket };
+  });
+
+  verb(oss, 'rb <bucket>', 'remove an empty bucket', 'feitian oss rb photos', 'feitian oss rb photos --force')
+    .option('--force', 'first remove all its objects, with all their versions')
+    .answer(async (bucket: string, { force, ...options }: VerbOptions & { force?: boolean }) => {
+      if (force) return await runOssWork('empty', { user: userName(), bucket, removeBucket: true }, { ...options, wait: true });
+      await withOss(options.dir, (oss) => oss.removeBucket({ bucket }));
+      return { removed: bucket };
+    });
+
+  registerImport(oss);
+
+  registerQuota(oss.command('quota').description('limit what is in a bucket; all versions and no replicas are counted'));
+}
+
+function registerQuota(quota: Command): void {
+  verb(
+    quota,
+    'set <bucket>',
+    'limit a bucket; existing objects stay, even if they are over the limit',
+    'feitian oss quota set photos --bytes 100GiB --objects 1000000',
+  )
+    .option('--bytes <size>', 'total size of its objects, such as 10GiB', size)
+    .option('--objects <n>', 'number of its objects', wholeNumber)
+    .answer((bucket: string, { dir, bytes: bytesMax, objects: objectsMax }: VerbOptions & { bytes?: number; objects?: number }) => {
+      if (bytesMax === undefined && objectsMax === undefined) throw new UsageError('give --bytes, --objects or both');
+      const limits = { ...(bytesMax === undefined ? {} : { bytesMax }), ...(objectsMax === undefined ? {} : { objectsMax }) };
+      return withOss(dir, (oss) => setQuota(oss, bucket, limits));
+    }, limitedBucket);
+
+  verb(quota, 'clear <bucket>', 'remove the limits of a bucket', 'feitian oss quota clear photos').run(
+    onOss,
+    (oss, bucket: string) => setQuota(oss, bucket, { bytesMax: null, objectsMax: null }),
+    limitedBucket,
+  );
+}
+
+/** @returns the bucket, or only its name and new limits if the user may not list it */
+async function setQuota(oss: Oss, bucket: string, limits: { bytesMax?: number | null; objectsMax?: number | null }) {
+  await oss.setQuota({ bucket, ...limits });
+  return (await oss.buckets({})).buckets.find(({ name }) => name === bucket) ?? { name: bucket, ...limits };
+}
+
+const limitedBucket = (found: Awaited<ReturnType<typeof setQuota>>): string | undefined =>
+  'objects' in found ? bucketTable([found]) : undefined;

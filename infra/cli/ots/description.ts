@@ -1,0 +1,103 @@
+/** Tables as DynamoDB's protocol describes them, and as people see them. */
+import type { KeyAttribute, KeySchema } from '../../../services/ots/core/table.ts';
+import { UsageError } from '../../terminal/action.ts';
+import type { Ots } from '../../connect/ots.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatBytes, formatCount, formatTime } from '../../terminal/units.ts';
+
+type DescribedKeys = readonly { AttributeName: string; KeyType: 'HASH' | 'RANGE' }[];
+
+interface DescribedIndex {
+  IndexName: string;
+  KeySchema: DescribedKeys;
+  Projection: { ProjectionType: string; NonKeyAttributes?: string[] };
+  IndexStatus?: string;
+  ItemCount: number;
+  IndexSizeBytes: number;
+}
+
+/** The fields that commands use. */
+export interface Description {
+  TableName: string;
+  TableStatus: string;
+  CreationDateTime: number;
+  KeySchema: DescribedKeys;
+  AttributeDefinitions: readonly { AttributeName: string; AttributeType: KeyAttribute['type'] }[];
+  ItemCount: number;
+  TableSizeBytes: number;
+  GlobalSecondaryIndexes?: DescribedIndex[];
+  LocalSecondaryIndexes?: DescribedIndex[];
+  StreamSpecification?: { StreamViewType: string };
+  DeletionProtectionEnabled: boolean;
+}
+
+export interface TimeToLive {
+  TimeToLiveDescription: { TimeToLiveStatus: string; AttributeName?: string };
+}
+
+export const describeTable = async (ots: Ots, TableName: string): Promise<Description> =>
+  (await ots.call<{ Table: Description }>('DescribeTable', { TableName })).Table;
+
+const indexesOf = (table: Description): DescribedIndex[] => [
+  ...(table.GlobalSecondaryIndexes ?? []),
+  ...(table.LocalSecondaryIndexes ?? []),
+];
+
+/** Of the table itself, or of one of its indexes. */
+export function keysOf(table: Description, indexName?: string): KeySchema {
+  const keyed = indexName === undefined ? table : indexesOf(table).find(({ IndexName }) => IndexName === indexName);
+  if (!keyed) throw new UsageError(`${table.TableName} has no index ${indexName}; see: feitian ots describe ${table.TableName}`);
+  const ofType = (keyType: string): KeyAttribute[] =>
+    keyed.KeySchema.filter(({ KeyType }) => KeyType === keyType).map(({ AttributeName: name }) => ({
+      name,
+      type: table.AttributeDefinitions.find(({ AttributeName }) => AttributeName === name)!.AttributeType,
+    }));
+  return { partition: ofType('HASH'), sort: ofType('RANGE') };
+}
+
+export const formatKeys = (keys: readonly KeyAttribute[]): string => keys.map(({ name, type }) => `${name}:${type}`).join(' ');
+
+function keyCells(table: Description, indexName?: string): string[] {
+  const { partition, sort } = keysOf(table, indexName);
+  return [formatKeys(partition), formatKeys(sort)];
+}
+
+const COLUMNS = ['key', 'sort key', right('items'), right('bytes'), 'state'];
+
+export const tableOfTables = (tables: readonly Description[]): string =>
+  renderTable(
+    ['table', ...COLUMNS, 'made'],
+    tables.map((table) => [
+      table.TableName,
+      ...keyCells(table),
+      formatCount(table.ItemCount),
+      formatBytes(table.TableSizeBytes),
+      table.TableStatus.toLowerCase(),
+      formatTime(table.CreationDateTime * 1_000),
+    ]),
+  );
+
+export function showTable(table: Description & TimeToLive): string {
+  const { TimeToLiveStatus, AttributeName } = table.TimeToLiveDescription;
+  const settings = renderTable(
+    ['time to live', 'stream', 'protected from deletion'],
+    [
+      [
+        AttributeName === undefined ? 'off' : `${AttributeName} (${TimeToLiveStatus.toLowerCase()})`,
+        table.StreamSpecification?.StreamViewType ?? 'off',
+        table.DeletionProtectionEnabled ? 'yes' : 'no',
+      ],
+    ],
+  );
+  const indexes = indexesOf(table).map((index) => [
+    index.IndexName,
+    ...keyCells(table, index.IndexName),
+    formatCount(index.ItemCount),
+    formatBytes(index.IndexSizeBytes),
+    (index.IndexStatus ?? table.TableStatus).toLowerCase(),
+    table.LocalSecondaryIndexes?.includes(index) ? 'local' : 'global',
+    index.Projection.ProjectionType === 'ALL' ? 'all' : ['keys', ...(index.Projection.NonKeyAttributes ?? [])].join(', '),
+  ]);
+  const ofIndexes = indexes.length > 0 ? [renderTable(['index', ...COLUMNS, 'kind', 'attributes'], indexes)] : [];
+  return [tableOfTables([table]), settings, ...ofIndexes].join('\n\n');
+}

@@ -1,0 +1,102 @@
+import { type Command, Option } from 'commander';
+import { hasCode } from '../../../services/base/errors.ts';
+import { isObject, parseObjectPath } from '../../../services/datasets/core/object-path.ts';
+import type { describeExport } from '../../../services/ots/core/copies/export.ts';
+import type { describeImport } from '../../../services/ots/core/copies/import.ts';
+import type { CopyKind } from '../../../services/ots/core/copies/task.ts';
+import { tableArn } from '../../../services/ots/core/describe.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
+import { KEY_OPTION, type KeyOptions, newTable, SORT_OPTION } from './new-table.ts';
+import { withOts } from '../../connect/ots.ts';
+import { followOtsWork } from './ots-work.ts';
+import { shownLines } from '../../terminal/shown.ts';
+import { tellStarted } from '../../temporal/start-workflow.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+interface CopyOptions extends VerbOptions {
+  wait: boolean;
+}
+
+interface ImportOptions extends CopyOptions, Partial<KeyOptions> {
+  format?: 'json' | 'csv';
+  delimiter?: string;
+  columns?: string;
+}
+
+type Description = Partial<ReturnType<typeof describeExport> & ReturnType<typeof describeImport>>;
+
+const CALLS = {
+  export: { start: 'ExportTableToPointInTime', describe: 'DescribeExport', answer: 'ExportDescription', arn: 'ExportArn' },
+  import: { start: 'ImportTable', describe: 'DescribeImport', answer: 'ImportTableDescription', arn: 'ImportArn' },
+} as const;
+const NO_WAIT = ['--no-wait', 'print the id of the workflow, and do not wait for its end'] as const;
+
+export function registerCopies(ots: Command): void {
+  verb(
+    ots,
+    'export <table> <destination>',
+    "write a table as it is now to object storage, in DynamoDB's format for exports. The table can be used meanwhile",
+    'feitian ots export carts oss://backups/carts',
+  )
+    .option(...NO_WAIT)
+    .answer(async (table: string, destination: string, options: CopyOptions) => {
+      const { bucket, key } = placeOf(destination);
+      await copy('export', { TableArn: tableArn(table), S3Bucket: bucket, S3Prefix: key }, options);
+    });
+  verb(
+    ots,
+    'import <source> <table>',
+    "make a new table from an object, or from all objects below a prefix: an export, lines of DynamoDB's JSON, or CSV, also packed with gzip or zstd. Without --key, the table gets the keys and indexes of the exported one. The exit code is 1 if an item could not be imported",
+    'feitian ots import oss://backups/carts carts-copy',
+    'feitian ots import oss://uploads/readings.csv readings --key device --sort at:N',
+  )
+    .option(...KEY_OPTION)
+    .option(...SORT_OPTION)
+    .addOption(
+      new Option(
+        '--format <format>',
+        'format of the files (default: csv for .csv and .tsv and with the options of CSV, otherwise json)',
+      ).choices(['json', 'csv']),
+    )
+    .option('--delimiter <character>', 'what separates the cells of CSV (default: detected)')
+    .option('--columns <a,b,…>', 'the names of the columns of CSV, if the first row does not have them')
+    .option(...NO_WAIT)
+    .answer((source: string, table: string, options: ImportOptions) => copy('import', importRequest(source, table, options), options));
+}
+
+function placeOf(path: string): { bucket: string; key: string } {
+  if (!isObject(path)) throw new UsageError(`${path} is not a location in object storage, such as oss://bucket/prefix`);
+  return parseObjectPath(path);
+}
+
+function importRequest(source: string, table: string, { format, delimiter, columns, key, sort }: ImportOptions): object {
+  if (sort && !key) throw new UsageError('--sort needs --key');
+  const place = placeOf(source);
+  const hasCsvOptions = delimiter !== undefined || columns !== undefined;
+  const isCsv = format ? format === 'csv' : hasCsvOptions || /\.[ct]sv(\.(gz|zst|bz2))?$/i.test(source);
+  const Csv = { Delimiter: delimiter === '\\t' ? '\t' : delimiter, HeaderList: columns?.split(',').map((name) => name.trim()) };
+  return {
+    S3BucketSource: { S3Bucket: place.bucket, S3KeyPrefix: place.key, WholeNames: true },
+    InputFormat: isCsv ? 'CSV' : 'DYNAMODB_JSON',
+    InputFormatOptions: hasCsvOptions ? { Csv } : undefined,
+    TableCreationParameters: key ? newTable(table, { key, sort }) : { TableName: table, LikeExport: true },
+  };
+}
+
+/** Starts an export or import and follows it. With `--json`, prints its description even if it fails. */
+async function copy(kind: CopyKind, request: object, options: CopyOptions): Promise<void> {
+  const { start, describe, answer, arn } = CALLS[kind];
+  const call = (action: string, fields: object): Promise<Description> =>
+    withOts(options.dir, async (ots) => (await ots.call<Record<string, Description>>(action, fields))[answer]!);
+  const begun = await call(start, request).catch((error) => {
+    throw hasCode(error, 'ValidationException') ? new UsageError(error.reason) : error;
+  });
+  const printDescription = async (more: object): Promise<void> => printJson({ ...more, ...(await call(describe, { [arn]: begun[arn] })) });
+  const { progress, ...started } = await followOtsWork(kind, begun[arn]!.split('/').at(-1)!, options).catch(async (error) => {
+    if (options.json) await printDescription({});
+    throw error;
+  });
+  if (options.json) await printDescription(started);
+  else if (progress) print(shownLines(progress.message));
+  else tellStarted(started, options);
+}

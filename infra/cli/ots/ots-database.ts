@@ -1,0 +1,74 @@
+import { type Command, Option } from 'commander';
+import { quantity } from '../../../services/base/units.ts';
+import { OTS_SERVICE } from '../../../services/ots/contract.ts';
+import { otsPlaceService, type PlaceStatus, placeSchema, placeText } from '../../../services/ots/place-contract.ts';
+import { MOMENT_EXAMPLES, parseMoment } from '../../backup/archive/moment-text.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { type Membership, onCluster } from '../../connect/cluster.ts';
+import { withOts } from '../../connect/ots.ts';
+import { followOtsWork } from './ots-work.ts';
+import { routerHost } from '../rds/address.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+/** Timeout for switching OTS to another database, which waits for both databases and for any concurrent switch. */
+const SWITCH_MS_MAX = 120_000;
+
+/** `feitian ots restore` and `feitian ots use`. */
+export function registerDatabase(ots: Command): void {
+  verb(
+    ots,
+    'restore <table> <new-table>',
+    'make a new table as this one was at a point in time, from the archive of its database; also if it was deleted since',
+    'feitian ots restore carts carts-before --to "10 minutes ago"',
+  )
+    .requiredOption('--to <time>', `the point in time, such as ${MOMENT_EXAMPLES}`)
+    .option('--no-wait', 'end when the workflow has started')
+    .answer(restore, ({ id, progress }) => progress?.message ?? `workflow ${id}`);
+
+  verb(
+    ots,
+    'use',
+    'show which database has the tables, or choose another while there are none',
+    'feitian ots use',
+    'feitian ots use --database shop',
+    'feitian ots use --own',
+  )
+    .option('--database <name>', 'keep them in this database of "feitian rds", in its schema ots')
+    .addOption(new Option('--own', "keep them in the cluster's own database, as at first").conflicts('database'))
+    .option('--router <host>', 'where the frontends reach a router (default: as in cluster.json)')
+    .option('--force', 'switch also if the present database was removed, and go on without its tables')
+    .run(onCluster, use, statusText, ({ problems }) => problems.length === 0);
+}
+
+type UseOptions = VerbOptions & { database?: string; own?: boolean; router?: string; force?: boolean };
+
+function use({ cluster, kuafu }: Membership, { database, own, router, force = false }: UseOptions): Promise<PlaceStatus> {
+  const service = kuafu.service(otsPlaceService, `nuwa://${cluster.name}/${OTS_SERVICE}/`);
+  if (database === undefined && router !== undefined) throw new UsageError('--router needs --database');
+  if (database === undefined && !own) {
+    if (force) throw new UsageError('--force needs --database or --own');
+    return service.status({}, { timeoutMs: SWITCH_MS_MAX });
+  }
+  const place = placeSchema.safeParse(own ? null : { database, router: router ?? routerHost(cluster) });
+  if (!place.success) throw new UsageError(place.error.issues.map(({ path, message }) => `--${path.join('.')} ${message}`).join('; '));
+  return service.use({ place: place.data, force }, { timeoutMs: SWITCH_MS_MAX });
+}
+
+function statusText({ place, tables, problems }: PlaceStatus): string {
+  const count = tables === undefined ? '' : `, which has ${quantity(tables, 'table')}`;
+  return [`the tables are kept in ${placeText(place)}${count}`, ...problems].join('\n');
+}
+
+async function restore(source: string, table: string, { dir, to, wait }: VerbOptions & { to: string; wait: boolean }) {
+  const moment = parseMoment(to, Date.now());
+  if (moment === undefined) throw new UsageError(`--to "${to}" is not a time such as ${MOMENT_EXAMPLES}`);
+  const when = moment === 'latest' ? { UseLatestRestorableTime: true } : { RestoreDateTime: moment / 1_000 };
+  const { TableDescription } = await withOts(dir, ({ call }) =>
+    call<{ TableDescription: { TableId: string } }>('RestoreTableToPointInTime', {
+      SourceTableName: source,
+      TargetTableName: table,
+      ...when,
+    }),
+  );
+  return { table, ...(await followOtsWork('restore', TableDescription.TableId, { dir, wait })) };
+}

@@ -1,0 +1,13 @@
+import type { OtsWorkProgress } from '../../../services/ots/work-contract.ts';
+import { shownLines } from '../../terminal/shown.ts';
+import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
+
+/** Progress of work on a table in one line. Of the message, it has the first. */
+export const otsWorkLine = ({ phase, items, bytes, message }: OtsWorkProgress): string =>
+  `${phase}: ${quantity(items, 'item')}, ${formatBytes(bytes)}${message ? `; ${shownLines(message.split('\n')[0]!)}` : ''}`;
+
+export function describeOtsWork(progress: OtsWorkProgress): string {
+  const { kind, message, itemsPerSecond } = progress;
+  const rate = itemsPerSecond === null ? [] : [`at up to ${formatCount(itemsPerSecond)} items per second`];
+  return [`${kind} ${otsWorkLine(progress)}`, ...message.split('\n').slice(1).map(shownLines), ...rate].join('\n');
+}

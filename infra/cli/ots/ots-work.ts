@@ -1,0 +1,55 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { type WorkflowHandle, WorkflowNotFoundError } from '@temporalio/client';
+import { type OtsWorkKind, type OtsWorkProgress, otsWorkflowId } from '../../../services/ots/work-contract.ts';
+import { say } from '../../terminal/action.ts';
+import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { showProgress } from '../../temporal/follow-workflow.ts';
+import { otsWorkLine } from './ots-work-view.ts';
+import { LinePicture } from '../../terminal/picture.ts';
+import type { Started } from '../../temporal/start-workflow.ts';
+import { webAddress, withTemporal } from '../../connect/temporal.ts';
+
+/** A front starts the workflow at once. If that front has died, another one does it within a minute. */
+const [QUIET_MS, START_MS_MAX] = [5_000, 90_000];
+
+/**
+ * Follows the workflow that a front starts for a task, such as an export. With `wait`, shows its progress until it has ended; Ctrl-C then leaves it running.
+ * Throws if it has failed or was cancelled. @returns its id and page, and with `wait` its last progress
+ */
+export function followOtsWork(
+  kind: OtsWorkKind,
+  task: string,
+  { dir, wait }: { dir: string; wait: boolean },
+): Promise<Started & { progress?: OtsWorkProgress }> {
+  return withTemporal(dir, async (client, cluster) => {
+    const handle = client.workflow.getHandle(otsWorkflowId(kind, task));
+    const runId = await untilStarted(handle);
+    const started = { id: handle.workflowId, runId, ui: webAddress(cluster, handle.workflowId, runId) };
+    if (!wait) return started;
+    say(`workflow ${started.id}`);
+    await showProgress(handle, new LinePicture<OtsWorkProgress>(process.stderr, otsWorkLine));
+    const progress: OtsWorkProgress = await handle.result().catch((error) => {
+      throw new Error(describeFailure(explainFailure(error)));
+    });
+    return { ...started, progress };
+  });
+}
+
+/** @returns the id of the run */
+async function untilStarted(handle: WorkflowHandle): Promise<string> {
+  const beganAtMs = performance.now();
+  for (let isSaid = false; ; await delay(100)) {
+    try {
+      return (await handle.describe()).runId;
+    } catch (error) {
+      if (!(error instanceof WorkflowNotFoundError)) throw error;
+    }
+    const waitedMs = performance.now() - beganAtMs;
+    if (waitedMs > START_MS_MAX)
+      throw new Error(
+        `the request is stored, but no front has started the workflow ${handle.workflowId} yet; it starts when one runs (see: feitian status)`,
+      );
+    if (waitedMs > QUIET_MS && !isSaid) say('waiting for a front to start the workflow');
+    isSaid = waitedMs > QUIET_MS;
+  }
+}

@@ -1,0 +1,173 @@
+import { Buffer, isUtf8 } from 'node:buffer';
+import { constants } from 'node:fs';
+import { open, readdir, stat } from 'node:fs/promises';
+import { basename, extname, join, resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { hasCode } from '../../../../services/base/errors.ts';
+import type { PanguClient, WriteOptions } from '../../../../services/pangu/contract.ts';
+import { crc } from '../../../../services/pangu/crc.ts';
+import { UsageError } from '../../../terminal/action.ts';
+import { createBytesBar } from '../../../terminal/bars.ts';
+import { childPath, closedFile, panguStat } from '../pangu-paths.ts';
+import { shownName } from '../../../terminal/shown.ts';
+import { type Copied, type CopyOptions, copyAll, prepare } from './copy-all.ts';
+import type { DoneEntry } from './journal.ts';
+import { emptyPlan, type FileCopy, FileTrouble, isOfOneFile, type Plan } from './plan.ts';
+import { bytesPrint, localPrint, PIECE_BYTES, panguPrint, statPrint } from './prints.ts';
+import { counting, STANDARD } from './standard.ts';
+
+const TRIES = 5;
+
+/** Copies from this machine into Pangu. Each file appears when it is complete, and replaces an existing one. */
+export async function put(
+  pangu: PanguClient,
+  sources: readonly string[],
+  destination: string,
+  options: WriteOptions,
+  how: CopyOptions,
+): Promise<Copied> {
+  if (sources.includes(STANDARD)) {
+    if (sources.length > 1) throw new UsageError('- (standard input) must be the only source');
+    return putStream(pangu, process.stdin, destination, options, how.signal);
+  }
+  const there = await panguStat(pangu, destination);
+  const into = how.journal.into ?? (sources.length > 1 || destination.endsWith('/') || there?.type === 'directory');
+  const plan = emptyPlan();
+  for (const source of sources) {
+    const to = into ? childPath(destination, basename(resolve(source))) : destination;
+    await stat(source).catch((error: NodeJS.ErrnoException) => {
+      const why = error.code === 'ENOENT' ? `ENOENT: there is no ${source} on this machine` : error.message;
+      throw new Error(why, { cause: error });
+    });
+    await planPut(source, to, plan, []);
+  }
+  await prepare(plan, into, how.journal, (directory) => pangu.mkdir(directory, { recursive: true }));
+  const copied = await copyAll('put', plan, putWays(pangu, options, how.signal), how);
+  const isFile = !into && plan.directories.length === 0 && copied.failed.length === 0 && !how.signal.aborted;
+  // `put words.txt /books`: without an extension, a directory was probably meant.
+  if (isFile && !there && extname(sources[0]!) !== '' && extname(destination) === '')
+    process.stderr.write(`feitian: ${shownName(destination)} is now a file; to copy into a directory, write ${shownName(destination)}/\n`);
+  return copied;
+}
+
+/** @param above the directories on the path, to detect symbolic links that form a cycle */
+async function planPut(from: string, to: string, plan: Plan, above: readonly string[]): Promise<void> {
+  try {
+    const found = await stat(from);
+    if (found.isFile()) plan.files.push({ from, to, bytes: found.size });
+    else if (found.isDirectory()) {
+      const identity = `${found.dev}:${found.ino}`;
+      if (above.includes(identity)) throw new FileTrouble('ELOOP: a symbolic link to a directory that contains it');
+      const names = await namesIn(from, plan);
+      plan.directories.push(to);
+      for (const name of names) await planPut(join(from, name), childPath(to, name), plan, [...above, identity]);
+    } else throw new FileTrouble('neither a file nor a directory');
+  } catch (error) {
+    if (!isOfOneFile(error)) throw error;
+    plan.failed.push({ path: from, why: error.message });
+  }
+}
+
+/** Local names are bytes, names in Pangu are Unicode. A name that is not UTF-8 would change in the copy, so it is refused. */
+async function namesIn(directory: string, plan: Plan): Promise<string[]> {
+  const names: string[] = [];
+  for (const bytes of await readdir(directory, { encoding: 'buffer' })) {
+    const name = bytes.toString('utf8');
+    if (isUtf8(bytes)) names.push(name);
+    else plan.failed.push({ path: join(directory, name), why: 'EINVAL: its name is not UTF-8' });
+  }
+  return names.sort();
+}
+
+function putWays(pangu: PanguClient, options: WriteOptions, signal: AbortSignal): Parameters<typeof copyAll>[2] {
+  return {
+    sourcePrint: ({ from }) => localPrint(from),
+    targetPrint: async ({ to }) => {
+      const found = await closedFile(pangu, to);
+      return found && statPrint(found);
+    },
+    isSame: async ({ from, to, bytes }) => {
+      const found = await closedFile(pangu, to);
+      return found?.size === bytes && (await localPrint(from)) === (await panguPrint(pangu, to));
+    },
+    copy: (file, onBytes) => putAgain(pangu, file, options, onBytes, signal),
+  };
+}
+
+/** ESTALE: the master took this writer for dead after a long pause, and removed its unfinished file. Send it again. */
+async function putAgain(...[pangu, file, options, onBytes, signal]: Parameters<typeof putFile>): ReturnType<typeof putFile> {
+  for (let tries = 1; ; tries++) {
+    let sent = 0;
+    const count = (bytes: number): void => {
+      sent += bytes;
+      onBytes(bytes);
+    };
+    try {
+      return await putFile(pangu, file, options, count, signal);
+    } catch (error) {
+      if (!hasCode(error, 'ESTALE') || tries === TRIES || signal.aborted) throw error;
+      onBytes(-sent);
+    }
+  }
+}
+
+async function putFile(
+  pangu: PanguClient,
+  { from, to }: FileCopy,
+  options: WriteOptions,
+  onBytes: (bytes: number) => void,
+  signal: AbortSignal,
+): Promise<DoneEntry & { bytes: number }> {
+  // The file may have been replaced by a pipe meanwhile. O_NONBLOCK keeps `open` from waiting for the pipe's writer.
+  await using local = await open(from, constants.O_RDONLY | constants.O_NONBLOCK);
+
+  const before = await local.stat();
+  if (!before.isFile()) throw new FileTrouble('it is no longer a file');
+  const file = await pangu.open(to, 'w', { ...options, parents: true });
+  try {
+    const buffer = Buffer.allocUnsafe(Math.min(PIECE_BYTES, before.size + 1));
+    let bytes = 0;
+    let sum = 0;
+    for (;;) {
+      signal.throwIfAborted();
+      const { bytesRead } = await local.read(buffer, 0, buffer.length, bytes);
+      if (bytesRead === 0) break;
+      const piece = buffer.subarray(0, bytesRead);
+      sum = crc(piece, sum);
+      await file.write(piece);
+      bytes += bytesRead;
+      onBytes(bytesRead);
+    }
+    const after = await local.stat();
+    if (bytes !== before.size || after.size !== before.size || after.mtimeMs !== before.mtimeMs)
+      throw new FileTrouble('it changed while it was read');
+    return { bytes, source: bytesPrint(bytes, sum), target: statPrint(await file.close()) };
+  } catch (error) {
+    await file.abort().catch(() => {}); // the first error is more useful
+    throw error;
+  }
+}
+
+async function putStream(
+  pangu: PanguClient,
+  source: NodeJS.ReadableStream,
+  destination: string,
+  options: WriteOptions,
+  signal: AbortSignal,
+): Promise<Copied> {
+  const bar = createBytesBar('put', undefined);
+  let bytes = 0;
+  const count = counting((length) => {
+    bytes += length;
+    bar.add(length);
+  });
+  try {
+    await pipeline(source, count, pangu.createWriteStream(destination, { ...options, parents: true }), { signal });
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    return { files: 0, directories: 0, bytes: 0, skipped: 0, failed: [] };
+  } finally {
+    bar.stop();
+  }
+  return { files: 1, directories: 0, bytes, skipped: 0, failed: [] };
+}

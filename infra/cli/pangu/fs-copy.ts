@@ -1,0 +1,136 @@
+import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import { BLOCK_BYTES, type PanguClient, type WriteOptions } from '../../../services/pangu/contract.ts';
+import { CHUNK_BYTES_MAX } from '../../../services/pangu/contract-fields.ts';
+import { print, printJson, SilentFailure, UsageError } from '../../terminal/action.ts';
+import { copies } from '../shared/arguments.ts';
+import { withPangu } from '../../connect/cluster.ts';
+import type { Copied, CopyOptions } from './copy/copy-all.ts';
+import { get } from './copy/get.ts';
+import { CopyJournal } from './copy/journal.ts';
+import { put } from './copy/put.ts';
+import { STANDARD } from './copy/standard.ts';
+import { copyWithin } from './copy/within.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { shownName } from '../../terminal/shown.ts';
+import { formatBytes, formatCount, parseBytes } from '../../terminal/units.ts';
+import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+
+/** Print at most this many failed files; --json lists all. */
+const FAILED_SHOWN = 20;
+
+interface SameOptions {
+  skipSame?: boolean;
+}
+
+const RESUMES = `
+An interrupted copy continues when you run the same command again: finished files (same length, same CRC32C, unchanged in Pangu
+since then) are not copied again. A file appears under its name only when it is complete.`;
+
+/** `feitian fs put|get|cp`. */
+export function registerCopy(fs: Command): void {
+  skipping(
+    verb(
+      fs,
+      'put <paths...>',
+      'copy files and directories into Pangu: <source…> <destination>; source - is standard input',
+      'feitian fs put ./texts /books',
+      'gzip -dc big.gz | feitian fs put - /books/big.txt',
+    ),
+  )
+    .option('--replicas <n>', 'replicas of each chunk (default: 3)', copies)
+    .option('--chunk <size>', 'size of a chunk, such as 8MiB (default: the setting of the directory, or 64MiB)')
+    .addHelpText('after', `${RESUMES} Symbolic links are followed.`)
+    .answer((paths: string[], options: VerbOptions & SameOptions & { replicas?: number; chunk?: string }) => {
+      const { sources, destination } = splitPaths(paths);
+      const written = writeOptions(options);
+      const command = [
+        'put',
+        ...sources.map((source) => resolve(source)),
+        destination,
+        String(options.replicas ?? ''),
+        options.chunk ?? '',
+      ];
+      return copy(command, options, (pangu, how) => put(pangu, sources, destination, written, how));
+    });
+
+  skipping(
+    verb(
+      fs,
+      'get <paths...>',
+      'copy files and directories out of Pangu: <source…> <destination>; destination - is standard output',
+      "feitian fs get '/out/part-*' ./results/",
+      'feitian fs get /out/part-00000 - | less',
+    ),
+  )
+    .addHelpText('after', RESUMES)
+    .answer((paths: string[], options: VerbOptions & SameOptions) => {
+      const { sources, destination } = splitPaths(paths);
+      if (destination === STANDARD && options.json)
+        throw new UsageError('--json writes to standard output, so the destination must be a file');
+      const command = ['get', ...sources, destination === STANDARD ? STANDARD : resolve(destination)];
+      return copy(command, options, (pangu, how) => get(pangu, sources, destination, how), destination === STANDARD);
+    });
+
+  skipping(verb(fs, 'cp <paths...>', 'copy within Pangu: <source…> <destination>', 'feitian fs cp -r /out /results/monday'))
+    .option('-r, --recursive', 'also directories, with everything below them')
+    .addHelpText('after', RESUMES)
+    .answer((paths: string[], options: VerbOptions & SameOptions & { recursive?: boolean }) => {
+      const { sources, destination } = splitPaths(paths);
+      const command = ['cp', ...sources, destination];
+      return copy(command, options, (pangu, how) => copyWithin(pangu, sources, destination, { ...how, recursive: options.recursive }));
+    });
+}
+
+function skipping(command: Verb): Verb {
+  return command.option('--skip-same', 'skip files that already exist with the same contents; reads both sides to compare');
+}
+
+async function copy(
+  command: readonly string[],
+  { dir, json, skipSame }: VerbOptions & SameOptions,
+  run: (pangu: PanguClient, how: CopyOptions) => Promise<Copied>,
+  quiet = false,
+): Promise<void> {
+  await untilInterrupted(async (signal) => {
+    const copied = await withPangu(dir, async (pangu) =>
+      run(pangu, { signal, skipSame, journal: await CopyJournal.open(dir, [pangu.cluster, ...command]) }),
+    );
+    if (signal.aborted) return;
+    if (!quiet) tellCopied(copied, json);
+    if (copied.failed.length > 0) throw new SilentFailure();
+  });
+}
+
+export function splitPaths(paths: string[]): { sources: string[]; destination: string } {
+  if (paths.length < 2) throw new UsageError('give at least one source, then the destination');
+  return { sources: paths.slice(0, -1), destination: paths.at(-1)! };
+}
+
+function writeOptions({ replicas, chunk }: { replicas?: number; chunk?: string }): WriteOptions {
+  const options: WriteOptions = {};
+  if (replicas !== undefined) options.replicas = replicas;
+  if (chunk !== undefined) {
+    const bytes = parseBytes(chunk);
+    if (!bytes || bytes % BLOCK_BYTES !== 0 || bytes > CHUNK_BYTES_MAX)
+      throw new UsageError(
+        `--chunk ${chunk} is not a multiple of ${formatBytes(BLOCK_BYTES)}, up to ${formatBytes(CHUNK_BYTES_MAX)}, such as 8MiB`,
+      );
+    options.chunkBytes = bytes;
+  }
+  return options;
+}
+
+function tellCopied(copied: Copied, json: boolean | undefined): void {
+  const { files, bytes, skipped, failed } = copied;
+  if (json) printJson(copied);
+  else {
+    const parts = [`${formatCount(files)} ${files === 1 ? 'file' : 'files'}, ${formatBytes(bytes)}`];
+    if (skipped > 0) parts.push(`${formatCount(skipped)} already there`);
+    if (failed.length > 0) parts.push(`${formatCount(failed.length)} not copied`);
+    print(parts.join('; '));
+  }
+  for (const { path, why } of failed.slice(0, FAILED_SHOWN)) process.stderr.write(`feitian: ${shownName(`${path}: ${why}`)}\n`);
+  if (failed.length > FAILED_SHOWN)
+    process.stderr.write(`feitian: … and ${formatCount(failed.length - FAILED_SHOWN)} more; --json lists all\n`);
+}

@@ -1,0 +1,149 @@
+import { posix } from 'node:path';
+import type { Command } from 'commander';
+import { hasCode } from '../../../services/base/errors.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { patternBelow } from '../../../services/pangu/core/glob-pattern.ts';
+import { formatPath, parsePath } from '../../../services/pangu/core/path.ts';
+import { bucketTimes, isInTrash, originOf, TRASH_NAME, trashUser } from '../../../services/pangu/core/trash.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { duration } from '../shared/arguments.ts';
+import { onPangu } from '../../connect/cluster.ts';
+import { expand, panguStat } from './pangu-paths.ts';
+import { shownName } from '../../terminal/shown.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatBytes, formatCount, formatMs, formatTime } from '../../terminal/units.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+/** `feitian fs trash …`: removed files, which can be restored until their retention ends. */
+export function registerTrash(fs: Command): void {
+  const trash = fs
+    .command('trash')
+    .description(`removed files; they stay in /${TRASH_NAME}/<user>/<time>/ until the retention time is over`);
+
+  verb(trash, 'ls', 'list removed files by user and time', 'feitian fs trash ls --user user/alice')
+    .option('--user <name>', 'only of this user')
+    .run(
+      onPangu,
+      (pangu, { user }: VerbOptions & { user?: string }) => list(pangu, user),
+      (found) => (found.length > 0 ? trashTable(found) : 'the trash is empty'),
+    );
+
+  verb(
+    trash,
+    'restore <paths...>',
+    'move files and directories back to their original paths',
+    `feitian fs trash restore /${TRASH_NAME}/user:alice/2026-11-23T20-30Z/out`,
+    `feitian fs trash restore /${TRASH_NAME}/user:alice/2026-11-23T20-30Z`,
+  )
+    .option('--to <path>', 'restore a single file or directory to this path instead')
+    .run(
+      onPangu,
+      async (pangu, paths: string[], { to }: VerbOptions & { to?: string }) => ({ restored: await restore(pangu, paths, to) }),
+      ({ restored }) => restored.map(({ to }) => shownName(to)).join('\n'),
+    );
+
+  verb(trash, 'empty', 'permanently delete the contents of the trash', 'feitian fs trash empty --older 1h')
+    .option('--user <name>', 'only of this user')
+    .option('--older <time>', 'only what was removed longer ago than this, such as 90m', duration)
+    .run(
+      onPangu,
+      async (pangu, { user, older: olderThanMs = 0 }: VerbOptions & { user?: string; older?: number }) => ({
+        emptied: await pangu.emptyTrash({ olderThanMs, ...(user === undefined ? {} : { user }) }),
+      }),
+      ({ emptied }) =>
+        emptied === 0 ? 'nothing to delete' : `${formatCount(emptied)} ${emptied === 1 ? 'directory' : 'directories'} of the trash removed`,
+    );
+
+  verb(
+    trash,
+    'retention',
+    'show or change how long removed files are kept, for the whole cluster; 0 turns the trash off',
+    'feitian fs trash retention 48h',
+  )
+    .argument('[time]', '', duration)
+    .run(
+      onPangu,
+      async (pangu, time: number | undefined) => {
+        if (time !== undefined) await pangu.setTrashRetentionMs(time);
+        return { retentionMs: await pangu.trashRetentionMs() };
+      },
+      ({ retentionMs }) => (retentionMs === 0 ? 'removed files are not kept' : formatMs(retentionMs)),
+    );
+}
+
+interface Removed {
+  user: string;
+  /** Everything in this directory was removed between these two times. */
+  sinceMs: number;
+  untilMs: number;
+  files: number;
+  bytes: number;
+  path: string;
+}
+
+function trashTable(found: readonly Removed[]): string {
+  const rows = found.map(({ user, sinceMs, files, bytes, path }) => [
+    user,
+    formatTime(sinceMs),
+    formatCount(files),
+    formatBytes(bytes),
+    path,
+  ]);
+  return renderTable(['removed by', 'since', right('files'), right('bytes'), 'path'], rows);
+}
+
+async function list(pangu: PanguClient, user: string | undefined): Promise<Removed[]> {
+  const found: Removed[] = [];
+  for await (const of of entries(pangu, `/${TRASH_NAME}`)) {
+    const name = posix.basename(of);
+    if (user !== undefined && name !== trashUser(user)) continue;
+    for await (const path of entries(pangu, of)) {
+      const times = bucketTimes(posix.basename(path));
+      if (!times) continue;
+      const { files, logicalBytes } = await pangu.usage(path);
+      // Skip empty entries: directories stay in the trash after their files are restored.
+      if (files > 0) found.push({ user: name, ...times, files, bytes: logicalBytes, path });
+    }
+  }
+  return found;
+}
+
+/** Yields the subdirectories. Yields nothing if the directory does not exist or has been replaced by a file. */
+async function* entries(pangu: PanguClient, directory: string): AsyncGenerator<string> {
+  try {
+    for await (const { path, type } of pangu.readdir(directory)) if (type === 'directory') yield path;
+  } catch (error) {
+    if (!hasCode(error, 'ENOENT', 'ENOTDIR')) throw error;
+  }
+}
+
+/** Whether the path is a `<user>/<time>` directory of the trash, as `trash ls` prints it. */
+function isTimeInTrash(path: string): boolean {
+  const { names } = parsePath(path);
+  return isInTrash(names) && names.length === 3 && bucketTimes(names[2]!) !== undefined;
+}
+
+async function restore(pangu: PanguClient, paths: string[], to: string | undefined): Promise<{ from: string; to: string }[]> {
+  const refuse = (path: string): never => {
+    const place = `/${TRASH_NAME}/<user>/<time>/<path>`;
+    throw new UsageError(`${path} is not in the trash: removed files are at ${place} (feitian fs trash ls lists them)`);
+  };
+  for (const path of paths) if (!isInTrash(parsePath(path).names)) refuse(path);
+  const named = (await Promise.all(paths.map((path) => expand(pangu, path)))).flat();
+  const filesOf = async (entry: (typeof named)[number]) => (isTimeInTrash(entry.path) ? pangu.glob(patternBelow(entry.path)) : [entry]);
+  const found = (await Promise.all(named.map(filesOf))).flat();
+  if (to !== undefined && found.length !== 1) throw new UsageError('--to takes one file or directory');
+  const moves = found.map(({ path }) => {
+    const origin = originOf(parsePath(path).names);
+    if (!origin) return refuse(path);
+    return { from: path, to: to ?? formatPath(origin) };
+  });
+  // A rename would overwrite an existing file.
+  for (const move of moves)
+    if (await panguStat(pangu, move.to)) throw new Error(`EEXIST: ${move.to} exists (--to restores to another path)`);
+  for (const move of moves) {
+    await pangu.mkdir(posix.dirname(move.to), { recursive: true });
+    await pangu.rename(move.from, move.to);
+  }
+  return moves;
+}

@@ -1,0 +1,87 @@
+import type { Command } from 'commander';
+import { HEALING_DEFAULTS, type Healing, healingSchema } from '../../../services/pangu/core/healing.ts';
+import { PANGU_WORKFLOWS, REPAIR_ID, type WorkDocument, type WorkKind } from '../../../services/pangu/work-contract.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { positiveSize } from '../shared/arguments.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { PANGU_WORK } from '../shared/long-work.ts';
+import { panguMasterOf } from '../../connect/pangu-master.ts';
+import { type StartOptions, shortId, startAndFollow, startWorkflow, withFollowing } from '../../temporal/start-workflow.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { userName } from '../shared/user-name.ts';
+import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+
+const HEALING = Object.keys(HEALING_DEFAULTS) as (keyof Healing)[];
+
+type WorkOptions = StartOptions & { user: string; rate?: number };
+
+/** `feitian fs balance`, `drain` and `repair`, and the settings for automatic repairs. */
+export function registerWork(fs: Command): void {
+  workVerb(fs, 'balance', 'move replicas until all nodes are equally full in percent', 'feitian fs balance --rate 50MiB --watch').answer(
+    (options: WorkOptions) => run('balance', shortId('balance'), [], options),
+  );
+  workVerb(fs, 'drain <node...>', 'copy all data of nodes elsewhere, so that they can be switched off', 'feitian fs drain node-4 --watch')
+    .addHelpText('after', '\nFrom then on these nodes take no new data. To use them again: feitian fs undrain <node…>')
+    .answer((nodes: string[], options: WorkOptions) => run('drain', shortId('drain', nodes[0]!), nodes, options));
+  workVerb(fs, 'repair', 'copy missing replicas now; chunks with the highest risk of loss come first', 'feitian fs repair --watch').answer(
+    (options: WorkOptions) => run('repair', REPAIR_ID, [], options),
+  );
+
+  verb(
+    fs,
+    'healing',
+    'show or change how the cluster replaces lost replicas',
+    'feitian fs healing',
+    'feitian fs healing --set deadAfterMs=300000',
+  )
+    .option('--set <name=value...>', 'change settings; values are whole numbers, times in ms, sizes in bytes')
+    .answer(
+      ({ dir, set }: VerbOptions & { set?: string[] }) => {
+        const settings = set && parseSettings(set);
+        return inCluster(dir, (member) =>
+          settings ? panguMasterOf(member).setHealing({ settings }) : panguMasterOf(member).healingSettings({}),
+        );
+      },
+      (now) => {
+        const rows = HEALING.map((name) => [name, String(now[name]), healingSchema.shape[name].description ?? '']);
+        return renderTable(['name', right('value'), 'what it sets'], rows);
+      },
+    );
+}
+
+function workVerb(fs: Command, usage: string, description: string, example: string): Verb {
+  const command = verb(fs, usage, description, example)
+    .option(
+      '--rate <size>',
+      'copy at most this many bytes per second, such as 50MiB (default: the rate of automatic healing)',
+      positiveSize,
+    )
+    .option('--user <name>', 'user name to record', userName())
+    .option('--id <id>', 'workflow id');
+  return withFollowing(command);
+}
+
+function parseSettings(pairs: readonly string[]): Partial<Healing> {
+  const names: readonly string[] = HEALING;
+  return Object.fromEntries(
+    pairs.map((pair) => {
+      const [name, text, more] = pair.split('=');
+      const value = Number(text);
+      if (!name || !names.includes(name) || more !== undefined || !text || !Number.isSafeInteger(value) || value < 0)
+        throw new UsageError(`--set ${pair}: must be <name>=<whole number>, with a name of ${names.join(', ')}`);
+      return [name, value];
+    }),
+  );
+}
+
+function run(kind: WorkKind, defaultId: string, nodes: string[], options: WorkOptions): Promise<void> {
+  const { user, rate, id = defaultId } = options;
+  const document: WorkDocument = { user, nodes, bytesPerSecond: rate };
+  // Only one repair runs at a time, so attach to the one that is running.
+  const workflowIdConflictPolicy = kind === 'repair' ? 'USE_EXISTING' : 'FAIL';
+  return startAndFollow(
+    options,
+    (client) => startWorkflow(client, PANGU_WORKFLOWS[kind], id, document, { workflowIdConflictPolicy }),
+    PANGU_WORK,
+  );
+}

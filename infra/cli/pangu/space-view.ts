@@ -1,0 +1,63 @@
+import { statSync } from 'node:fs';
+import type { NodeSpace } from '../../../services/pangu/contract.ts';
+import { shownName } from '../../terminal/shown.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatBytes } from '../../terminal/units.ts';
+
+export interface Space {
+  /** Size of the usable disks on nodes that are up. */
+  totalBytes: number;
+  /** Bytes of replicas on all nodes. */
+  panguBytes: number;
+  /** Space for new chunks. Nodes that are down or draining have none. */
+  freeBytes: number;
+  nodes: NodeSpace[];
+}
+
+/** The devices of a node that runs on this machine. Nodes with the same ones share their space. */
+export function devicesHere({ node, disks }: NodeSpace): string {
+  const devices = disks
+    .filter(({ state }) => state === 'healthy')
+    .map(({ path }) => statSync(path, { throwIfNoEntry: false })?.dev ?? node);
+  return devices.length === 0 ? node : [...new Set(devices)].sort().join();
+}
+
+export function sumSpace(nodes: NodeSpace[], devicesOf = ({ node }: NodeSpace): string => node): Space {
+  const once = (list: NodeSpace[]): NodeSpace[] => [...new Map(list.map((node) => [devicesOf(node), node])).values()];
+  const sum = (list: NodeSpace[], of: (node: NodeSpace) => number): number => list.reduce((total, node) => total + of(node), 0);
+  const up = nodes.filter((node) => node.up);
+  return {
+    totalBytes: sum(once(up), ({ totalBytes }) => totalBytes),
+    panguBytes: sum(nodes, ({ bytes }) => bytes),
+    freeBytes: sum(once(up.filter(({ draining }) => !draining)), ({ freeBytes }) => freeBytes),
+    nodes,
+  };
+}
+
+/** `full` includes other files on the disks. */
+export function describeSpace({ totalBytes, panguBytes, freeBytes, nodes }: Space): string {
+  const share = (total: number, free: number): string => (total > 0 ? `${Math.round((100 * (total - free)) / total)}%` : '');
+  const rows = nodes.map(({ node, rack, up, draining, bytes, freeBytes: free, totalBytes: total }) => [
+    node,
+    rack,
+    up ? (draining ? 'draining' : 'up') : 'down',
+    up ? formatBytes(total) : '',
+    formatBytes(bytes),
+    up ? formatBytes(free) : '',
+    up ? share(total, free) : '',
+  ]);
+  const table = renderTable(
+    ['node', 'rack', 'state', right('size'), right('pangu'), right('free'), right('full')],
+    [...rows, ['all', '', '', formatBytes(totalBytes), formatBytes(panguBytes), formatBytes(freeBytes), share(totalBytes, freeBytes)]],
+  );
+  const disks = nodes.flatMap(({ node, disks }) =>
+    disks
+      .filter(({ state }) => state !== 'healthy')
+      .map(({ path, state, reason }) => shownName(`${node}: disk ${path} is ${state}${reason ? `: ${reason}` : ''}`)),
+  );
+  const draining = nodes.filter((node) => node.up && node.draining).map(({ node }) => node);
+  const back =
+    draining.length === 0 ? [] : [`draining nodes take no new data; to use them again: feitian fs undrain ${draining.join(' ')}`];
+  const isShared = nodes.reduce((sum, node) => sum + (node.up ? node.totalBytes : 0), 0) > totalBytes;
+  return [table, ...(isShared ? ['nodes share a disk, which counts once'] : []), ...disks, ...back].join('\n');
+}

@@ -1,0 +1,51 @@
+import type { WorkPlan, WorkProgress } from '../../../services/pangu/work-contract.ts';
+import type { Bar } from '../../terminal/picture.ts';
+import { shownName } from '../../terminal/shown.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatBytes, formatCount, formatMs, quantity, rateLines } from '../../terminal/units.ts';
+
+/** Progress of a repair, balance or drain. */
+export function describeWork(progress: WorkProgress, plan: WorkPlan | undefined, nowMs = Date.now()): string {
+  const { kind, phase, message, startedAtMs, finishedAtMs, bytesPerSecond } = progress;
+  const lines = plan && plan.nodes.length > 0 && finishedAtMs === undefined ? [planTable(plan), ''] : [];
+  lines.push(
+    `${kind} ${phase}${message ? `: ${shownName(message)}` : ''}, ${formatMs((finishedAtMs ?? nowMs) - startedAtMs)}`,
+    amounts(progress),
+    ...rateLines(bytesPerSecond),
+  );
+  if (kind === 'drain' && phase === 'done' && plan) lines.push(mayGo(plan.nodes.map(({ id }) => id).join(' ')));
+  return lines.join('\n');
+}
+
+const mayGo = (nodes: string): string => `can be switched off: ${nodes}; to use them again: feitian fs undrain ${nodes}`;
+
+/** Progress in one line. */
+export function workLine(progress: WorkProgress): string {
+  const { phase, message } = progress;
+  return `${phase}: ${amounts(progress)}${message ? ` (${shownName(message)})` : ''}`;
+}
+
+/** One bar, which measures bytes. */
+export function workBar(progress: WorkProgress): Record<string, Bar> {
+  const { bytes, bytesLeft, phase } = progress;
+  return { work: { share: phase === 'done' ? 1 : bytes / Math.max(1, bytes + bytesLeft), figures: workLine(progress) } };
+}
+
+function amounts({ replicas, bytes, replicasLeft, bytesLeft, finishedAtMs }: WorkProgress): string {
+  const done = `${quantity(replicas, 'replica')}, ${formatBytes(bytes)}`;
+  if (bytesLeft === 0 && finishedAtMs !== undefined) return done;
+  // A balance knows only the bytes in advance, not the number of replicas.
+  return `${done}; ${replicasLeft > 0 ? `${quantity(replicasLeft, 'replica')}, ` : ''}${formatBytes(bytesLeft)} left`;
+}
+
+function planTable({ nodes }: WorkPlan): string {
+  const columns = ['node', 'rack', right('replicas'), right('bytes'), right('target')] as const;
+  const rows = nodes.map(({ id, rack, up, replicas, bytes, target }) => [
+    up ? id : `${id} (down)`,
+    rack,
+    formatCount(replicas),
+    formatBytes(bytes),
+    formatBytes(target),
+  ]);
+  return renderTable(columns, rows);
+}

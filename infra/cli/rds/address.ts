@@ -1,0 +1,56 @@
+import { existsSync, mkdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { passwordOf, Records, readKey } from '../../../services/rds/client.ts';
+import { ADMIN, type Database } from '../../../services/rds/contract.ts';
+import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { writePrivateFile } from '../../cluster/private-file.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import type { VerbOptions } from '../shared/verb.ts';
+
+export interface Login {
+  database: Database;
+  host: string;
+  user: string;
+  password: string;
+}
+
+export function routerHost({ router }: ClusterInfo): string {
+  if (!router)
+    throw new Error('clients reach databases through the router, and cluster.json names none; see "Use the cluster" in docs/operations.md');
+  return router.http.slice(0, router.http.lastIndexOf(':'));
+}
+
+/** @param user default: the owner */
+export async function loginOf({ cluster, nuwa }: Membership, name: string, user = name): Promise<Login> {
+  const database = await new Records(nuwa).get(name);
+  if (user !== ADMIN && !Object.hasOwn(database.users, user))
+    throw new Error(`${name} has no user ${user}; its users are ${[...Object.keys(database.users), ADMIN].join(', ')}`);
+  return { database, host: routerHost(cluster), user, password: passwordOf(await readKey(nuwa, database.id), database, user) };
+}
+
+export const urlOf = ({ database, host, user, password }: Login, port = database.port): string =>
+  `postgres://${user}:${password}@${host}:${port}/${database.name}`;
+
+export interface Address {
+  name: string;
+  url: string;
+  readUrl: string;
+  /** Has the password alone, and only its owner can read it. */
+  passwordFile: string;
+}
+
+/** `dir`: of the cluster. */
+export const passwordsDirectory = (dir: string, database: string): string => resolve(dir, 'keys', 'databases', database);
+export const passwordPath = (dir: string, database: string, user: string): string =>
+  join(passwordsDirectory(dir, database), `${user}.password`);
+
+/** Writes the file with the password if its path is printed, or if it is there already. */
+export function addressOf(login: Login, { dir, json }: VerbOptions): Address {
+  const { database, user, password } = login;
+  const passwordFile = passwordPath(dir, database.name, user);
+  if (json || existsSync(passwordFile)) {
+    mkdirSync(passwordsDirectory(dir, database.name), { recursive: true, mode: 0o700 });
+    writePrivateFile(passwordFile, password);
+  }
+  return { name: database.name, url: urlOf(login), readUrl: urlOf(login, database.readPort), passwordFile };
+}

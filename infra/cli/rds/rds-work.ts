@@ -1,0 +1,186 @@
+/** The verbs of `feitian rds` that run a workflow and wait for it. */
+import { rm } from 'node:fs/promises';
+import type { Command } from 'commander';
+import { storeAddress } from '../../../services/backup/client.ts';
+import { Records } from '../../../services/rds/client.ts';
+import {
+  changeSchema,
+  createSchema,
+  type DatabaseResult,
+  removeSchema,
+  restoreSchema,
+  switchoverSchema,
+  upgradeSchema,
+} from '../../../services/rds/work-contract.ts';
+import { MOMENT_EXAMPLES, parseMoment } from '../../backup/archive/moment-text.ts';
+import { asTyped, say, UsageError } from '../../terminal/action.ts';
+import { collect, cores, positiveDuration, positiveSize, wholeNumber } from '../shared/arguments.ts';
+import { clusterIn, inCluster } from '../../connect/cluster.ts';
+import { type Address, addressOf, loginOf, passwordsDirectory, routerHost } from './address.ts';
+import { runWork } from './work.ts';
+import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+
+interface SizeOptions extends VerbOptions {
+  instances?: number;
+  cpu?: number;
+  memory?: number;
+  disk?: number;
+  pool?: boolean;
+  keep?: number;
+}
+type NewOptions = SizeOptions & { port?: number; backups?: string };
+
+/** `defaults`: whether the help names those of a new database. */
+function withSize(command: Verb, defaults = false): Verb {
+  const standard = (text: string): string => (defaults ? ` (default: ${text})` : '');
+  return command
+    .option('--instances <number>', `1, 2 or 3: the primary and its standbys, each on a node of its own${standard('1')}`, wholeNumber)
+    .option('--cpu <cores>', `processors that each instance takes of its node${standard('0.25')}`, cores)
+    .option('--memory <size>', `memory of each instance${standard('512MiB')}`, positiveSize)
+    .option('--disk <size>', `limit for the files of each instance, with their log${standard('10GiB')}`, positiveSize)
+    .option('--keep <time>', `how far back every moment can be restored${standard('7d')}`, positiveDuration)
+    .option('--pool', 'share connections between transactions, with PgBouncer');
+}
+
+const withPlace = (command: Verb): Verb =>
+  command
+    .option('--port <port>', 'port of the router; the next one is for reads (default: a free one)', wholeNumber)
+    .option('--backups <place>', 'a directory that all nodes see, or s3://BUCKET/PREFIX (default: in Pangu)');
+
+function sizeOf({ instances, cpu, memory, disk, pool, keep }: SizeOptions) {
+  return { instances, cpu, memoryMiB: memory && Math.floor(memory / 1_048_576), diskBytes: disk, pool, keepMs: keep };
+}
+
+const placeOf = ({ port, backups }: NewOptions) => ({ port, backups: backups === undefined ? undefined : storeAddress(backups) });
+
+/** `NAME=VALUE` sets a parameter, `NAME-` returns to its default. */
+function parametersOf(changes: readonly string[]): Record<string, string | null> {
+  return Object.fromEntries(
+    changes.map((change) => {
+      const [, name, value] = /^([^=]+?)(?:=(.*)|-)$/s.exec(change) ?? [];
+      if (name === undefined) throw new UsageError(`"${change}" is not NAME=VALUE or NAME-`);
+      return [name.toLowerCase(), value ?? null];
+    }),
+  );
+}
+
+const summaryOf = ({ summary }: DatabaseResult): string => asTyped(summary);
+
+/** Runs a workflow that makes a database. */
+async function made(options: VerbOptions, work: () => Promise<DatabaseResult | undefined>): Promise<Address | undefined> {
+  const { dir } = options;
+  routerHost(await clusterIn(dir));
+  const result = await work();
+  if (!result) return undefined;
+  say(result.summary);
+  return addressOf(await inCluster(dir, (member) => loginOf(member, result.database)), options);
+}
+
+export function registerCreate(rds: Command): void {
+  const create = verb(
+    rds,
+    'create <name> [parameters...]',
+    'make a database, and print its address; parameters of Postgres are NAME=VALUE',
+    'feitian rds create shop',
+    'feitian rds create shop --instances 3 --memory 4GiB --disk 100GiB',
+  ).option('--version <major>', 'version of Postgres (default: 18)', wholeNumber);
+  withPlace(withSize(create, true)).answer(
+    (database: string, changes: string[], options: NewOptions & { version?: number }) => {
+      const parameters = parametersOf(changes) as Record<string, string>;
+      const document = { database, version: options.version, parameters, ...sizeOf(options), ...placeOf(options) };
+      return made(options, () => runWork(options.dir, 'rdsCreate', createSchema, document));
+    },
+    ({ url }) => url,
+  );
+}
+
+export function registerChanges(rds: Command): void {
+  const set = verb(
+    rds,
+    'set <name> [parameters...]',
+    'change the size or the instances of a database, or set (NAME=VALUE) and reset (NAME-) parameters of Postgres',
+    'feitian rds set shop --instances 3 --disk 50GiB',
+    'feitian rds set shop work_mem=16MB max_connections-',
+  );
+  withSize(set)
+    .option('--no-pool', 'connect clients to Postgres itself again')
+    .option('--leave <node>', 'move the instance on this node to another one; can be repeated', collect)
+    .answer((database: string, changes: string[], options: SizeOptions & { leave?: string[] }) => {
+      const change = { ...sizeOf(options), leave: options.leave, parameters: changes.length > 0 ? parametersOf(changes) : undefined };
+      if (Object.values(change).every((value) => value === undefined))
+        throw new UsageError('say what to change; see: feitian rds set --help');
+      return runWork(options.dir, 'rdsChange', changeSchema, { database, ...change });
+    }, summaryOf);
+
+  verb(rds, 'switchover <name>', 'make a standby the primary, without a loss', 'feitian rds switchover shop --to node-2')
+    .option('--to <node>', 'node of the standby (default: the synchronous one)')
+    .answer(
+      (database: string, { dir, to }: VerbOptions & { to?: string }) => runWork(dir, 'rdsSwitchover', switchoverSchema, { database, to }),
+      summaryOf,
+    );
+
+  verb(
+    rds,
+    'restart <name>',
+    'start the instances anew: the standbys first, and the primary after a switchover',
+    'feitian rds restart shop',
+  ).answer((database: string, { dir }: VerbOptions) => runWork(dir, 'rdsChange', changeSchema, { database, restart: true }), summaryOf);
+
+  verb(rds, 'backup <name>', 'make a base backup now, and restore it as a trial', 'feitian rds backup shop').answer(
+    (database: string, { dir }: VerbOptions) => runWork(dir, 'rdsChange', changeSchema, { database, backUp: true }),
+    summaryOf,
+  );
+
+  const restore = verb(
+    rds,
+    'restore <name> [new-name]',
+    'make a new database as this one was at a moment, and print its address. The new name is NAME-restored, or NAME if that was removed',
+    'feitian rds restore shop --to "10 minutes ago"',
+    'feitian rds restore shop shop-test --to latest --instances 1',
+  ).requiredOption('--to <time>', `the moment, such as ${MOMENT_EXAMPLES}`);
+  withPlace(withSize(restore)).answer(
+    async (from: string, given: string | undefined, options: NewOptions & { to: string }) => {
+      const { dir } = options;
+      const moment = parseMoment(options.to, Date.now());
+      if (moment === undefined) throw new UsageError(`--to "${options.to}" is not a time such as ${MOMENT_EXAMPLES}`);
+      const to = moment === 'latest' ? moment : new Date(moment).toISOString();
+      const document = { database: given ?? (await restoredName(dir, from)), from, to, ...sizeOf(options), ...placeOf(options) };
+      return await made(options, () => runWork(dir, 'rdsRestore', restoreSchema, document));
+    },
+    ({ url }) => url,
+  );
+
+  verb(
+    rds,
+    'upgrade <name>',
+    'go to the newest minor version of Postgres, or to another major version',
+    'feitian rds upgrade shop',
+    'feitian rds upgrade shop --version 18',
+  )
+    .option('--version <major>', 'the major version; the database is closed during this upgrade', wholeNumber)
+    .answer(
+      (database: string, { dir, version }: VerbOptions & { version?: number }) =>
+        runWork(dir, 'rdsUpgrade', upgradeSchema, { database, version }),
+      summaryOf,
+    );
+
+  verb(rds, 'remove <name>', 'make a last backup, which is kept for 30 days, and remove the database', 'feitian rds remove shop')
+    .option('--force', 'remove it also if no last backup can be made, or if it has the tables of "feitian ots"')
+    .answer(async (database: string, { dir, force }: VerbOptions & { force?: boolean }) => {
+      const result = await runWork(dir, 'rdsRemove', removeSchema, { database, force });
+      if (result) await rm(passwordsDirectory(dir, database), { recursive: true, force: true });
+      return result;
+    }, summaryOf);
+}
+
+/** `from`: a name, or the id of a removed database. */
+function restoredName(dir: string, from: string): Promise<string> {
+  return inCluster(dir, async ({ nuwa }) => {
+    const records = new Records(nuwa);
+    const name = (await records.removed()).find(({ id }) => id === from)?.name ?? from;
+    const present = await records.find(name);
+    if (present && present.state !== 'open')
+      throw new Error(`${name} is being made, upgraded or removed; wait until that has ended, or give the new database a name`);
+    return present ? `${name.slice(0, 21)}-restored` : name;
+  });
+}

@@ -1,0 +1,97 @@
+import { type Command, Option } from 'commander';
+import { Records } from '../../../services/rds/client.ts';
+import { applicationOf } from '../../../services/rds/contract.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
+import { wholeNumber } from '../shared/arguments.ts';
+import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { leftLogs } from '../../connect/dayu.ts';
+import { printLogs } from '../dayu/instance-logs.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { addressOf, loginOf } from './address.ts';
+import { runPsql } from './psql.ts';
+import { allStatuses, listText, removedText, statusOf, statusText } from './status.ts';
+import { shownLines } from '../../terminal/shown.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { registerKeep } from './rds-keep.ts';
+import { registerUsers } from './rds-users.ts';
+import { registerChanges, registerCreate } from './rds-work.ts';
+
+type LoginOptions = VerbOptions & { user?: string; read?: boolean };
+
+/** `feitian rds …`: Postgres databases. */
+export function register(program: Command): void {
+  const rds = program.command('rds').description('Postgres databases with standbys, one address and backups');
+  registerCreate(rds);
+
+  verb(rds, 'ls', 'list the databases', 'feitian rds ls')
+    .option('--removed', 'list the removed ones that still have backups')
+    .run(onCluster, async (member: Membership, { dir, json, removed }: VerbOptions & { removed?: boolean }) => {
+      const [gone, all] = removed ? [await new Records(member.nuwa).removed(), []] : [undefined, await allStatuses(member, dir)];
+      if (json) printJson(gone ?? all);
+      else print(gone ? removedText(gone) : listText(all));
+    });
+
+  verb(
+    rds,
+    'status <name>',
+    'show the instances and backups of a database, and what is wrong; exit code 1 if anything is',
+    'feitian rds status shop',
+  ).run(
+    onCluster,
+    async (member: Membership, name: string, { dir }: VerbOptions) => statusOf(member, await new Records(member.nuwa).get(name), dir),
+    statusText,
+    ({ problems }) => problems.length === 0,
+  );
+
+  verb(
+    rds,
+    'url <name>',
+    'print the address of a database, with the password',
+    'feitian rds url shop',
+    'feitian rds url shop --read --user report',
+  )
+    .option('--user <name>', 'the user; postgres is the superuser (default: the owner)')
+    .option('--read', 'the address for reads from standbys')
+    .run(
+      onCluster,
+      async (member: Membership, name: string, options: LoginOptions) => addressOf(await loginOf(member, name, options.user), options),
+      ({ url, readUrl }, _name, { read }) => (read ? readUrl : url),
+    );
+
+  verb(
+    rds,
+    'psql <name> [arguments...]',
+    'run psql on a database; other options are passed on to it',
+    'feitian rds psql shop',
+    "feitian rds psql shop -At -c 'select now()'",
+  )
+    .option('-U, --user <name>', 'the user; postgres is the superuser (default: the owner)')
+    // psql would log in with the password of the owner.
+    .addOption(new Option('--username <name>').hideHelp())
+    .option('--read', 'connect to a standby')
+    .allowUnknownOption()
+    .answer(async (name: string, args: string[], { dir, user, username, read }: LoginOptions & { username?: string }) => {
+      if (name.startsWith('-')) throw new UsageError(`put the name of the database first: feitian rds psql NAME ${name} …`);
+      const login = await inCluster(dir, (member) => loginOf(member, name, user ?? username));
+      const port = read ? login.database.readPort : login.database.port;
+      process.exitCode = await runPsql(login, port, args);
+    });
+
+  registerChanges(rds);
+  registerUsers(rds);
+
+  verb(rds, 'logs <name>', 'print the end of what Postgres, Patroni and their keepers have written', 'feitian rds logs shop -f')
+    .option('-f, --follow', 'go on with what they write from now on')
+    .option('-n, --lines <number>', 'lines of each instance', wholeNumber, 50)
+    .option('--node <name>', 'only the instance on this node')
+    .run(onCluster, async (member: Membership, name: string, options: VerbOptions & { follow?: boolean; lines: number; node?: string }) => {
+      const { follow = false, lines, node, json } = options;
+      // A database that could not be made has left its logs.
+      if ((await leftLogs(member, applicationOf(name)).catch(() => [])).length === 0) await new Records(member.nuwa).get(name);
+      const show = (line: string): void => print(json ? JSON.stringify(line) : shownLines(line));
+      await untilInterrupted((signal) =>
+        printLogs(member, { application: applicationOf(name), node }, { lines, follow, signal, print: show }),
+      );
+    });
+  registerKeep(rds);
+}

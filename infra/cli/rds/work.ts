@@ -1,0 +1,17 @@
+import type { z } from 'zod';
+import { type DatabaseResult, databaseWorkflowId } from '../../../services/rds/work-contract.ts';
+import { runSteps } from '../shared/run-steps.ts';
+
+const FIELDS = { database: 'the name', memoryMiB: '--memory', diskBytes: '--disk', keepMs: '--keep' };
+
+/** Runs a workflow of a database, and shows its steps. @returns undefined after Ctrl-C, which does not stop it */
+export function runWork<Schema extends z.ZodType<{ database: string }>>(
+  dir: string,
+  type: string,
+  schema: Schema,
+  given: z.input<Schema> & { database: string },
+): Promise<DatabaseResult | undefined> {
+  const { database: name } = given;
+  const [workflowId, status] = [databaseWorkflowId(name), `feitian rds status ${name}`];
+  return runSteps(dir, { type, name, workflowId, schema, given, fields: FIELDS, status });
+}

@@ -1,0 +1,73 @@
+/** Parsers for the values of arguments and options. Commander prints their errors together with the name of the option. */
+import { InvalidArgumentError, Option } from 'commander';
+import { parseMs } from '../../../services/base/units.ts';
+import { localMsOf } from '../../../services/fuxi/core/job-dates.ts';
+import { REPLICAS_MAX } from '../../../services/pangu/contract-fields.ts';
+import { parseBytes } from '../../terminal/units.ts';
+
+export function wholeNumber(text: string): number {
+  const number = Number(text);
+  if (text.trim() === '' || !Number.isInteger(number) || number < 0) refuse('not a whole number.');
+  return number;
+}
+
+export function positiveNumber(text: string): number {
+  return wholeNumber(text) || refuse('not a whole number above 0.');
+}
+
+/** Processors, also a part of one. */
+export function cores(text: string): number {
+  return Number(text) > 0 ? Number(text) : refuse('not a number above 0.');
+}
+
+/** The number of replicas. */
+export function copies(text: string): number {
+  const number = Number(text);
+  if (!Number.isInteger(number) || number < 1 || number > REPLICAS_MAX) refuse(`not a whole number from 1 to ${REPLICAS_MAX}.`);
+  return number;
+}
+
+/** @returns bytes */
+export function size(text: string): number {
+  return parseBytes(text) ?? refuse('not a size such as 50MiB.');
+}
+
+/** @returns bytes */
+export function positiveSize(text: string): number {
+  return size(text) || refuse('not a size such as 50MiB.');
+}
+
+/** @returns milliseconds */
+export function duration(text: string): number {
+  return parseMs(text) ?? refuse('not a time such as 500ms, 10s, 2m, 12h or 30d.');
+}
+
+/** @returns milliseconds */
+export function positiveDuration(text: string): number {
+  return duration(text) || refuse('not a time above 0.');
+}
+
+/** An option for a duration above 0. `standard`: its default, such as `30d`. */
+export function durationOption(flags: string, description: string, standard?: string): Option {
+  const option = new Option(flags, description).argParser(positiveDuration);
+  return standard === undefined ? option : option.default(duration(standard), standard);
+}
+
+/** A day, or a day with a time. */
+export function date(text: string): string {
+  return Number.isNaN(localMsOf(text)) ? refuse('not a day such as 2026-01-31, or a time such as 2026-01-31T02:15.') : text;
+}
+
+export function day(text: string): string {
+  return !text.includes('T') && !Number.isNaN(localMsOf(text)) ? text : refuse('not a day such as 2026-01-31.');
+}
+
+/** Parses `a,b`. */
+export const list = (text: string): string[] => text.split(',').filter((part) => part !== '');
+
+/** For an option that can be repeated. */
+export const collect = (text: string, before: string[] = []): string[] => [...before, text];
+
+function refuse(why: string): never {
+  throw new InvalidArgumentError(why);
+}

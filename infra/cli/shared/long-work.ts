@@ -1,0 +1,104 @@
+/**
+ * How each kind of long work is shown: its progress, and its end. Commands that start work use the entry of its kind. Commands that steer work by its id use
+ * `LONG_WORK`, which has an entry for each workflow type.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { WorkflowHandle } from '@temporalio/client';
+import { BACKUP_WORKFLOW, type BackupProgress, type BackupResult } from '../../../services/backup/contract.ts';
+import { NODES_WORKFLOWS, type NodesProgress, type NodesResult } from '../../../services/dayu/nodes-contract.ts';
+import { OSS_WORKFLOWS, type OssWorkProgress } from '../../../services/oss/work-contract.ts';
+import { OTS_WORKFLOWS, type OtsWorkProgress } from '../../../services/ots/work-contract.ts';
+import { PANGU_WORKFLOWS, type WorkPlan, type WorkProgress, type WorkResult } from '../../../services/pangu/work-contract.ts';
+import { hasEnded } from '../../temporal/running-workflows.ts';
+import { backupLine, describeBackup } from '../backup/backup-view.ts';
+import { ask, showProgress } from '../../temporal/follow-workflow.ts';
+import { describeNodes, nodeBars, nodesLine } from '../dayu/nodes-view.ts';
+import { describeOssWork, ossWorkLine } from '../oss/oss-work-view.ts';
+import { describeOtsWork, otsWorkLine } from '../ots/ots-work-view.ts';
+import { createPicture, LinePicture, type Picture } from '../../terminal/picture.ts';
+import { type Following, tellEnd } from '../../temporal/start-workflow.ts';
+import { describeWork, workBar, workLine } from '../pangu/work-view.ts';
+
+/** How long to wait for the plan, for which the workflow asks a master once. */
+const PLAN_MS_MAX = 5_000;
+
+export interface LongWorkKind extends Following {
+  /** `progress`: the answer to the query `progress` of this kind. */
+  describe(progress: unknown): string;
+}
+
+function kindOf<Progress, Result>(kind: {
+  picture(): Picture<Progress>;
+  describe(progress: Progress, plan?: WorkPlan): string;
+  /** Whether the end is described with the plan. */
+  showsPlan?: boolean;
+  hasEndedEarly?: Following['hasEndedEarly'];
+  isGood?(result: Result): boolean;
+}): LongWorkKind {
+  const { picture, describe, showsPlan, hasEndedEarly, isGood } = kind;
+  return {
+    describe: (progress) => describe(progress as Progress),
+    untilEnd: tellEnd<Progress, Result>({
+      watch: (handle) => showProgress(handle, picture()),
+      describe: async ({ progress }, handle) => {
+        const plan = showsPlan ? await ask<WorkPlan | null>(handle, 'plan') : undefined;
+        return progress && describe(progress, plan ?? undefined);
+      },
+      ...(isGood ? { isGood } : {}),
+    }),
+    ...(hasEndedEarly ? { hasEndedEarly } : {}),
+  };
+}
+
+const isDone = ({ outcome }: { outcome: string }): boolean => outcome === 'done';
+
+export const PANGU_WORK = kindOf<WorkProgress, WorkResult>({
+  picture: () => createPicture(process.stderr, workLine, workBar),
+  describe: (progress, plan) => describeWork(progress, plan),
+  showsPlan: true,
+  hasEndedEarly: isRefused,
+  isGood: isDone,
+});
+
+/** Nodes that join or leave. */
+export const NODES_WORK = kindOf<NodesProgress, NodesResult>({
+  picture: () => createPicture(process.stderr, nodesLine, nodeBars),
+  describe: (progress) => describeNodes(progress),
+  hasEndedEarly: isRefused,
+  isGood: isDone,
+});
+
+export const BACKUP_WORK = kindOf<BackupProgress, BackupResult>({
+  picture: () => new LinePicture(process.stderr, backupLine),
+  describe: describeBackup,
+  isGood: isDone,
+});
+
+const OSS_WORK = kindOf<OssWorkProgress, OssWorkProgress>({
+  picture: () => new LinePicture(process.stderr, ossWorkLine),
+  describe: describeOssWork,
+});
+
+const OTS_WORK = kindOf<OtsWorkProgress, OtsWorkProgress>({
+  picture: () => new LinePicture(process.stderr, otsWorkLine),
+  describe: describeOtsWork,
+});
+
+/** By workflow type. */
+export const LONG_WORK: ReadonlyMap<string, LongWorkKind> = new Map([
+  ...Object.values(PANGU_WORKFLOWS).map((type) => [type, PANGU_WORK] as const),
+  ...Object.values(NODES_WORKFLOWS).map((type) => [type, NODES_WORK] as const),
+  [BACKUP_WORKFLOW, BACKUP_WORK],
+  ...Object.values(OSS_WORKFLOWS).map((type) => [type, OSS_WORK] as const),
+  ...Object.values(OTS_WORKFLOWS).map((type) => [type, OTS_WORK] as const),
+]);
+
+/** Waits for the plan, and returns whether it was refused, for example because a node does not exist or cannot be spared. */
+async function isRefused(handle: WorkflowHandle): Promise<boolean> {
+  for (const untilMs = performance.now() + PLAN_MS_MAX; performance.now() < untilMs; await delay(100)) {
+    if (await handle.query('plan').catch(() => null)) return false;
+    const { status } = await handle.describe();
+    if (hasEnded(status.name)) return status.name === 'FAILED';
+  }
+  return false;
+}

@@ -1,0 +1,23 @@
+import { messageOf } from '../../../services/base/errors.ts';
+import { parseDocument } from '../../../services/base/parse-document.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { inputName, readTextInput } from '../../terminal/read-input.ts';
+
+export interface ReadDocument {
+  /** Name for error messages. */
+  name: string;
+  document: unknown;
+}
+
+/** Reads a document from a file, or from standard input for `-`. `advice` is added to the error when the file does not exist. */
+export async function readDocument(file: string, advice = ''): Promise<ReadDocument> {
+  const name = inputName(file);
+  const text = await readTextInput(file).catch((error: Error) => {
+    throw new UsageError(`${error.message}${(error.cause as NodeJS.ErrnoException).code === 'ENOENT' ? advice : ''}`);
+  });
+  try {
+    return { name, document: await parseDocument(text) };
+  } catch (error) {
+    throw new UsageError(`${name}: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,91 @@
+/** Runs a workflow that changes one database or machine, and shows its steps. */
+import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
+import type { z } from 'zod';
+import { schemaProblems } from '../../../services/base/problems.ts';
+import { say, UsageError } from '../../terminal/action.ts';
+import { explainFailure } from '../../temporal/failure.ts';
+import { followProgress } from '../../temporal/follow-workflow.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { startWorkflow } from '../../temporal/start-workflow.ts';
+import { webAddress, withTemporal } from '../../connect/temporal.ts';
+import { formatMs } from '../../terminal/units.ts';
+import { userName } from './user-name.ts';
+
+export interface SteppedWork {
+  type: string;
+  /** What it changes. */
+  name: string;
+  workflowId: string;
+  schema: z.ZodType;
+  /** The document, without `user`. */
+  given: object;
+  /** The fields of the document as the command line calls them, if not `--<field>`. */
+  fields: Readonly<Record<string, string>>;
+  /** The command that shows its state. */
+  status: string;
+  /** A workflow type that the cluster starts by itself, with the same id. If one runs, this waits for it. */
+  waitsFor?: string;
+  /** Cancels any workflow that is in the way. */
+  cancels?: boolean;
+}
+
+/** @returns undefined after Ctrl-C, which does not stop it */
+export async function runSteps<Result>(dir: string, work: SteppedWork): Promise<Result | undefined> {
+  const { workflowId, status } = work;
+  const document = checkedDocument(work);
+  return await withTemporal(dir, async (client, cluster) => {
+    const handle = await start(client, work, document);
+    let shown = 0;
+    const show = ({ steps, startedAtMs }: { steps: string[]; startedAtMs: number }): undefined => {
+      for (const step of steps.slice(shown)) say(`${formatMs(Math.max(0, Date.now() - startedAtMs)).padStart(9)}  ${step}`);
+      shown = steps.length;
+    };
+    if (!(await untilInterrupted((signal) => followProgress(handle, show, { signal })))) {
+      const page = webAddress(cluster, workflowId, handle.firstExecutionRunId);
+      say(`the workflow ${workflowId} goes on; to follow it: ${status}${page ? `. To cancel it: ${page}` : ''}`);
+      return undefined;
+    }
+    return await handle.result().catch((cause) => {
+      const { type, message } = explainFailure(cause);
+      if (type === 'TerminatedFailure')
+        throw new Error(`the workflow ${workflowId} was terminated before its end; see what it has left: ${status}`, { cause });
+      if (type === 'CancelledFailure')
+        throw new Error(`the workflow ${workflowId} was cancelled; see what it has left: ${status}`, { cause });
+      throw new Error(`${type}: ${message}`, { cause });
+    });
+  });
+}
+
+function checkedDocument({ schema, given, fields }: SteppedWork): object {
+  const document = JSON.parse(JSON.stringify({ ...given, user: userName() }));
+  const { error } = schema.safeParse(document);
+  if (!error) return document;
+  const nameOf = (path: string): string => {
+    const [field = '', ...below] = path.split('.');
+    return fields[path] ?? (below.length > 0 ? below.join('.') : `--${field}`);
+  };
+  throw new UsageError(
+    schemaProblems(error)
+      .map(({ path, message }) => `${nameOf(path)} ${message}`)
+      .join('; '),
+  );
+}
+
+async function start(client: Client, work: SteppedWork, document: object): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  const { type, name, workflowId, status, waitsFor, cancels } = work;
+  for (;;) {
+    try {
+      return await startWorkflow(client, type, workflowId, document, { staticSummary: `${type} ${name}` });
+    } catch (error) {
+      if ((error as Error).name !== 'WorkflowExecutionAlreadyStartedError') throw error;
+    }
+    const other = await client.workflow.getHandle(workflowId).describe();
+    if (other.status.name === 'PAUSED')
+      throw new Error(`another change of ${name} is paused. If a restore has paused it, end it: feitian restored terminate ${workflowId}`);
+    if (!cancels && other.type !== waitsFor) throw new Error(`another change of ${name} is under way; wait until it has ended: ${status}`);
+    const handle = client.workflow.getHandle(workflowId, other.runId);
+    say(cancels ? `cancelling ${other.type}, which is changing ${name} …` : `waiting while the cluster changes ${name} by itself …`);
+    if (cancels) await handle.cancel().catch(() => {}); // it has just ended
+    await handle.result().catch(() => {});
+  }
+}

@@ -1,0 +1,50 @@
+import { Command, Option } from 'commander';
+import { type AnswerOn, type ArgsAfter, answer, type Run, type RunOn, type Show } from '../../terminal/answer.ts';
+import { findCluster } from '../../connect/find-cluster.ts';
+
+export const DIRECTORY_DEFAULT = '.feitian';
+
+/** The options that all commands have. */
+export interface VerbOptions {
+  dir: string;
+  json?: boolean;
+}
+
+/** A command whose action is a plain function that returns data (infra/terminal/answer.ts). */
+export class Verb extends Command {
+  answer<F extends Run>(run: F, ...show: Show<ReturnType<F>, Parameters<F>>): this {
+    return this.action(answer(run, ...show));
+  }
+
+  /** The same with a connection, such as `onPangu`. */
+  run<Service, F extends RunOn<Service>>(on: AnswerOn<Service>, run: F, ...show: Show<ReturnType<F>, ArgsAfter<F>>): this {
+    return this.action(on(run, ...show));
+  }
+}
+
+/** Defines a command with these options and examples at the end of its help. */
+export function verb(parent: Command, usage: string, description: string, ...examples: string[]): Verb {
+  return verbWithDirectory(parent, usage, description, examples, `${DIRECTORY_DEFAULT}, here or in a directory above`).hook(
+    'preAction',
+    (_, command) => {
+      if (command.getOptionValueSource('dir') === 'default') command.setOptionValue('dir', findCluster(DIRECTORY_DEFAULT));
+    },
+  );
+}
+
+/** The same for commands that make a cluster: always in the current directory, even if a directory above has one. */
+export function makingVerb(parent: Command, usage: string, description: string, ...examples: string[]): Verb {
+  return verbWithDirectory(parent, usage, description, examples, `${DIRECTORY_DEFAULT}, here`);
+}
+
+function verbWithDirectory(parent: Command, usage: string, description: string, examples: string[], directory: string): Verb {
+  const [name, ...parts] = usage.split(' ');
+  const command = new Verb(name).copyInheritedSettings(parent);
+  for (const part of parts) command.argument(part);
+  parent.addCommand(command);
+  return command
+    .description(description)
+    .addOption(new Option('--dir <directory>', 'directory of the cluster').env('FEITIAN_DIR').default(DIRECTORY_DEFAULT, directory))
+    .option('--json', 'print the result as JSON')
+    .addHelpText('after', `\nExample:\n${examples.map((line) => `  $ ${line}`).join('\n')}`);
+}

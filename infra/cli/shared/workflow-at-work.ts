@@ -1,0 +1,21 @@
+import { unless } from '../../../services/base/errors.ts';
+import { isRunning } from '../../temporal/running-workflows.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import { queryProgress } from '../../temporal/follow-workflow.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+
+export interface WorkflowAtWork {
+  workflowId: string;
+  step: string | undefined;
+}
+
+/** The workflow that has this lock, if it still runs, and what it is doing. */
+export async function workflowAtWork({ nuwa }: Membership, lockPath: string, dir: string): Promise<WorkflowAtWork | undefined> {
+  const lock = await nuwa.get(lockPath).catch(unless('NoNode'));
+  if (!lock) return undefined;
+  const { workflowId, runId } = JSON.parse(Buffer.from(lock.value).toString()) as { workflowId: string; runId: string };
+  return await withTemporal(dir, async (client) => {
+    if (!(await isRunning(client, workflowId, runId))) return undefined;
+    return { workflowId, step: (await queryProgress<{ steps: string[] }>(client.workflow.getHandle(workflowId, runId)))?.steps.at(-1) };
+  });
+}

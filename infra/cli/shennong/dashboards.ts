@@ -1,0 +1,53 @@
+import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import { SETTINGS } from '../../../dashboards/board.ts';
+import { DASHBOARDS } from '../../../dashboards/index.ts';
+import { pushDashboards } from '../../../dashboards/push.ts';
+import { writeDashboards } from '../../../dashboards/write.ts';
+import { action, print } from '../../terminal/action.ts';
+import { needs } from '../shared/needs.ts';
+
+interface Options {
+  out: string;
+  prometheus: string;
+  temporalUi: string;
+  namespace: string;
+  runbooks?: string;
+  mountedAt?: string;
+  push?: string;
+  token?: string;
+  user?: string;
+}
+
+/** `feitian dashboards`: exports dashboards and alert rules to the user's own Grafana and Prometheus. A local cluster provisions them itself. */
+export function register(program: Command): void {
+  program
+    .command('dashboards')
+    .description(
+      'write the dashboards, the provisioning for Grafana and the alert rules for Prometheus, or put the dashboards into a running Grafana',
+    )
+    .option('--out <directory>', 'where to write', 'dashboards/generated')
+    .option('--prometheus <url>', 'where Grafana reaches Prometheus', 'http://127.0.0.1:9090')
+    .option('--temporal-ui <url>', "Temporal's Web UI, for links", SETTINGS.temporalUi)
+    .option('--namespace <name>', "Temporal's namespace, for links", SETTINGS.temporalNamespace)
+    .option('--runbooks <url>', 'where people find the pages of dashboards/runbooks (default: the files of this installation)')
+    .option('--mounted-at <directory>', 'where Grafana finds the dashboards, if elsewhere than written')
+    .option('--push <url>', 'the Grafana to put them into, with its folder and data source')
+    .option('--token <token>', 'token of a service account with the role Admin (default: GRAFANA_TOKEN)')
+    .option('--user <name:password>', 'log in with a password instead of a token')
+    .hook('preAction', needs('--push', '--token', '--user'))
+    .action(
+      action(async (options: Options) => {
+        const { push: url, prometheus: prometheusUrl, runbooks, mountedAt, user, token = process.env.GRAFANA_TOKEN } = options;
+        const settings = { temporalUi: options.temporalUi, temporalNamespace: options.namespace };
+        if (url === undefined) {
+          const places = { ...(runbooks ? { runbooks } : {}), ...(mountedAt ? { mountedAt } : {}) };
+          for (const path of await writeDashboards(resolve(options.out), { ...settings, prometheusUrl, ...places })) print(path);
+          return;
+        }
+        const grafana = { url, ...(token ? { token } : {}), ...(user ? { user } : {}) };
+        const built = DASHBOARDS.map((build) => build(settings));
+        for (const address of await pushDashboards(grafana, built, prometheusUrl)) print(address);
+      }),
+    );
+}

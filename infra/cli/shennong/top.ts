@@ -1,0 +1,116 @@
+import type { Command } from 'commander';
+import { pause } from '../../../services/base/pause.ts';
+import type { Instance } from '../../../services/dayu/contract.ts';
+import { print, printJson } from '../../terminal/action.ts';
+import { inCluster, type Membership } from '../../connect/cluster.ts';
+import { downNodes, instancesOf } from '../../connect/dayu.ts';
+import { fuxiMasterOf, nodeTable } from '../fuxi/pool-view.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { renderTable, right } from '../../terminal/table.ts';
+import { formatCount, formatTime } from '../../terminal/units.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+/** Processor time is measured between two looks. */
+const LOOK_MS = { first: 1_000, next: 2_000 };
+const ROWS_MAX = 10;
+const CLEAR = '\x1b[H\x1b[2J';
+
+export function register(program: Command): void {
+  verb(
+    program,
+    'top',
+    'show what the nodes, jobs and services use; on a terminal again every 2 s, until you press Ctrl-C',
+    'feitian top',
+    'feitian top --once',
+  )
+    .option('--once', 'print it once')
+    .answer(({ dir, json, once }: VerbOptions & { once?: boolean }) =>
+      untilInterrupted((signal) =>
+        inCluster(dir, (member) => top(member, { json, repeats: !once && !json && process.stdout.isTTY, signal })),
+      ),
+    );
+}
+
+async function top(
+  member: Membership,
+  { json, repeats, signal }: { json?: boolean | undefined; repeats: boolean; signal: AbortSignal },
+): Promise<void> {
+  let before = { atMs: performance.now(), ...(await instancesOf(member)) };
+  for (let ms = LOOK_MS.first; ; ms = LOOK_MS.next) {
+    await pause(ms, signal);
+    if (signal.aborted) return;
+    const master = fuxiMasterOf(member);
+    const atMs = performance.now();
+    const [{ nodes }, { jobs }, now, down] = await Promise.all([
+      master.nodes({}),
+      master.holders({}),
+      instancesOf(member),
+      downNodes(member),
+    ]);
+    const load = {
+      nodes,
+      jobs,
+      services: servicesOf(before.instances, now.instances, atMs - before.atMs),
+      silent: [...now.silent, ...down],
+    };
+    if (json) printJson(load);
+    else print((repeats ? CLEAR : '') + page(load));
+    if (!repeats) return;
+    before = { atMs, ...now };
+  }
+}
+
+/** `cpu`: processors that its instances have used since the look before. */
+function servicesOf(before: readonly Instance[], now: readonly Instance[], ms: number) {
+  const services = new Map<string, { service: string; healthy: number; instances: number; cpu: number; restarts: number }>();
+  for (const { application, role, node, pid, state, restarts, processorSeconds = 0 } of now) {
+    const name = `${application} ${role}`;
+    const service = services.get(name) ?? { service: name, healthy: 0, instances: 0, cpu: 0, restarts: 0 };
+    services.set(name, service);
+    const earlier = before.find((each) => each.node === node && each.pid === pid)?.processorSeconds ?? 0;
+    service.healthy += Number(state === 'healthy');
+    service.instances++;
+    service.cpu += (1_000 * Math.max(0, processorSeconds - earlier)) / ms;
+    service.restarts += restarts;
+  }
+  return [...services.values()].sort((a, b) => b.cpu - a.cpu);
+}
+
+interface Load {
+  nodes: Parameters<typeof nodeTable>[0];
+  jobs: Awaited<ReturnType<ReturnType<typeof fuxiMasterOf>['holders']>>['jobs'];
+  services: ReturnType<typeof servicesOf>;
+  silent: string[];
+}
+
+function page({ nodes, jobs, services, silent }: Load): string {
+  const table = (none: string, columns: Parameters<typeof renderTable>[0], rows: string[][]): string =>
+    rows.length === 0
+      ? none
+      : renderTable(columns, rows.slice(0, ROWS_MAX)) + (rows.length > ROWS_MAX ? `\nand ${rows.length - ROWS_MAX} more` : '');
+  return [
+    `${formatTime(Date.now())}. Nodes and jobs: what is reserved. Services: what is measured. Jobs also get what services leave idle`,
+    nodeTable(nodes) + (silent.length > 0 ? `\nno answer from ${silent.join(', ')}` : ''),
+    table(
+      'no job has or wants containers',
+      ['job or task', 'group', right('containers'), right('cpu'), right('MiB')],
+      jobs.map(({ workflowId, group, containers, wanted, cpu, memoryMiB }) => [
+        workflowId,
+        group,
+        `${containers} of ${wanted}`,
+        cpu.toFixed(2),
+        formatCount(memoryMiB),
+      ]),
+    ),
+    table(
+      'no service runs',
+      ['service', right('healthy'), right('cpu'), right('restarts')],
+      services.map(({ service, healthy, instances, cpu, restarts }) => [
+        service,
+        `${healthy} of ${instances}`,
+        cpu.toFixed(2),
+        `${restarts}`,
+      ]),
+    ),
+  ].join('\n\n');
+}

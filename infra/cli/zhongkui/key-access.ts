@@ -1,0 +1,50 @@
+/** The `list` and `revoke` subcommands that `key s3` and `key sql` share. */
+import type { Command } from 'commander';
+import type { AccessKey } from '../../../services/oss/contract.ts';
+import { formatCapability } from '../../../services/zhongkui/client.ts';
+import { onOss } from '../../connect/oss.ts';
+import { renderTable } from '../../terminal/table.ts';
+import { formatTime } from '../../terminal/units.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+
+/** Whether the key has rights only on OSS and OTS, which is all that S3 and DynamoDB clients can use. */
+export const isForAwsClients = ({ capabilities }: AccessKey): boolean => capabilities.every(({ resource }) => /^(oss|ots):/.test(resource));
+
+/** @param group the parent command, such as `feitian key s3`. @param isShown whether a key belongs to that command */
+export function registerList(parent: Command, group: string, things: string, isShown: (key: AccessKey) => boolean): void {
+  verb(parent, 'list', `list the ${things} that you may manage, and their rights`, `${group} list`, `${group} list --all`)
+    .option('--all', 'also those that were revoked')
+    .run(
+      onOss,
+      async (oss, { all }: VerbOptions & { all?: boolean }) =>
+        (await oss.keys({})).keys.filter((key) => isShown(key) && (all || key.revokedAtMs === undefined)),
+      (keys, { all }) => (keys.length > 0 ? keyTable(keys, { all }) : `there are no ${things}; make one with: ${group} create`),
+    );
+}
+
+/** @param thing what is revoked, with its article, for the help text: "an access key" */
+export function registerRevoke(parent: Command, group: string, thing: string): void {
+  const about = `end ${thing}; takes effect everywhere within 5 seconds`;
+  verb(parent, 'revoke <accessKeyId>', about, `${group} revoke FTABCDEFGHIJKLMNOPQR`).run(
+    onOss,
+    async (oss, accessKeyId: string) => {
+      await oss.revokeKey({ accessKeyId });
+      return { revoked: accessKeyId };
+    },
+    ({ revoked }) => `${revoked} is revoked`,
+  );
+}
+
+function keyTable(keys: readonly AccessKey[], { all = false }: { all?: boolean | undefined }): string {
+  const revoked = ({ revokedAtMs }: AccessKey): string => (revokedAtMs === undefined ? '' : formatTime(revokedAtMs));
+  return renderTable(
+    ['access key', 'name', 'made', ...(all ? ['revoked'] : []), 'rights'],
+    keys.map((key) => [
+      key.accessKeyId,
+      key.name,
+      formatTime(key.createdAtMs),
+      ...(all ? [revoked(key)] : []),
+      key.capabilities.map(formatCapability).join(' '),
+    ]),
+  );
+}

@@ -1,0 +1,301 @@
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Command } from 'commander';
+import { messageOf } from '../../../services/base/errors.ts';
+import {
+  createKeyPair,
+  delegate,
+  ensureIssuer,
+  formatCapability,
+  formatKeyFile,
+  formatPublicKey,
+  identityOf,
+  issue,
+  type KeyDirectory,
+  keyDirectory,
+  openIssuer,
+  readKeyFile,
+  revoke,
+  rotateIssuer,
+  rotateKeyFile,
+  TOKEN_TTL_MS_MAX,
+  writeKeyFile,
+} from '../../../services/zhongkui/client.ts';
+import type { Capability } from '../../../services/zhongkui/contract.ts';
+import { inKeys } from '../../security/keys-lock.ts';
+import { readCapability } from '../../security/read-capability.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { type Told, textOf, told } from '../../terminal/answer.ts';
+import { durationOption } from '../shared/arguments.ts';
+import { finderHint } from './finder-hint.ts';
+import { cutOffBy, REPLACED, trustedKeys } from './issuer-guard.ts';
+import { FORCE_OPTION, isStdout, writeOut } from './key-out.ts';
+import { describeKey, describeToken, keyTable, keyViewOf, keyViews, publicViewOf, recordTable, tokenViewOf } from './key-view.ts';
+import { holderOf, isPath, nameOf, placeOf, putNewKey, revocableOf, subjectOf } from './keys.ts';
+import { type NuwaOptions, nuwaVerb, withNuwa } from '../nuwa/nuwa-verb.ts';
+import { lockedOutBy } from './own-key-guard.ts';
+import { readTextInput } from '../../terminal/read-input.ts';
+import { formatTime } from '../../terminal/units.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { registerJoin } from './key-join.ts';
+import { registerRoles } from './key-roles.ts';
+import { registerS3 } from './key-s3.ts';
+import { registerSql } from './key-sql.ts';
+
+const DAY_MS = 86_400_000;
+const OVERLAP_MS = 3_600_000;
+
+/**
+ * `feitian key …`: manages keys and their rights. Keys are files in `<dir>/keys`. Only `revoke`, and `rotate` when it revokes the old key, contact
+ * the cluster.
+ */
+export function register(program: Command): void {
+  const key = program.command('key').description('keys of users and services, and their rights');
+  registerJoin(key);
+  registerRoles(key);
+  registerS3(key);
+  registerSql(key);
+
+  verb(
+    key,
+    'create <name>',
+    'make a key for a user (alice) or a service (service/backup), without any rights yet. `issuer` makes the key that signs all rights',
+    'feitian key create alice',
+    'feitian key create service/backup --out /etc/feitian/backup.pem',
+  )
+    .option('--out <file>', 'write the key to this file instead of <dir>/keys; - is standard output')
+    .option(...FORCE_OPTION)
+    .option('--cluster <name>', 'cluster name for a new issuer', 'local')
+    .answer(create, textOf);
+
+  verb(key, 'list', 'list the keys in this directory, their rights and when they expire', 'feitian key list', 'feitian key list --issued')
+    .option('--issued', 'list all tokens that the issuer signed, including revoked ones')
+    .answer(list, ({ keys, issued }, options) => {
+      if (options.issued) return issued.length > 0 ? recordTable(issued, Date.now()) : 'no tokens were issued here';
+      return keys.length > 0 ? keyTable(keys) : `there are no keys in ${keysOf(options).path}; make one with: feitian key create`;
+    });
+
+  verb(
+    key,
+    'grant <who> <capabilities...>',
+    'give rights to a key: <resource>:<operation>,…[;callsPerSecond=<n>][;bytesPerCall=<n>] with operations read, write, run, admin, peer. <who> is a name, a key file, or the file of a public key. New rights replace the old ones',
+    'feitian key grant alice pangu://local/books:read,write nuwa://local/services:read --ttl 30d',
+    'feitian key grant bob.pub pangu://local/books/shared:read nuwa://local/services:read --as alice --out for-bob.token',
+  )
+    .addOption(durationOption('--ttl <time>', 'validity period, such as 12h', '30d'))
+    .option('--as <who>', 'delegate some rights of this identity, without using the issuer')
+    .option('--name <name>', 'name of the holder: user/<name>, or with --as the name of that identity plus a suffix')
+    .option(
+      '--out <file>',
+      'write the token to this file, when the key of the holder is on another host; - is standard output, the default for a public key',
+    )
+    .option(...FORCE_OPTION)
+    .answer(grant, ({ id, name, capabilities: given, expiresAtMs, file, hint }) => {
+      const rights = given.map((each) => `  ${formatCapability(each)}`);
+      return [`${name} may, until ${formatTime(expiresAtMs)}:`, ...rights, `token ${id} is in ${file}`, ...(hint ? [hint] : [])].join('\n');
+    });
+
+  verb(
+    key,
+    'take <who> <token>',
+    'add a token that was granted on another host to a key file; - is standard input',
+    'feitian key take bob for-bob.token',
+  ).answer(take, ({ file, name, expiresAtMs }) => `${file} is ${name} until ${formatTime(expiresAtMs)}`);
+
+  nuwaVerb(
+    key,
+    'rotate <who>',
+    'replace a key by a new one with the same rights. Running processes load it without a restart. The old key is revoked after --overlap',
+    'feitian key rotate service/backup --overlap 10m',
+    'feitian key rotate issuer --overlap 30d',
+  )
+    .addOption(durationOption('--overlap <time>', 'how long the old key stays valid (issuer: 30d, others: 1h)'))
+    .answer(rotate, textOf);
+
+  nuwaVerb(
+    key,
+    'revoke <who>',
+    'revoke a key, or one token by its id, and everything that was delegated from it; takes effect everywhere within 30 seconds. Put -- before a fingerprint that begins with a dash',
+    'feitian key revoke alice --reason "laptop stolen"',
+    'feitian key revoke 7h2k9m4p0qrs8t1v',
+  )
+    .option('--reason <text>', 'shown to callers that are refused', 'revoked by an administrator')
+    .option('--force', "also revoke the issuer's key, which ends every token that it signed, or the key that this command itself uses")
+    .answer(revokeVerb, ({ revoked, name }) => `${revoked}${name === undefined ? '' : ` (${name})`} is revoked`);
+
+  verb(
+    key,
+    'show <what>',
+    'show what a key, an identity or a token is; - is standard input. Never prints the private key',
+    'feitian key show alice',
+    'feitian key show for-bob.token',
+    'feitian key show bob --public > bob.pub',
+  )
+    .option('--public', 'print the public key in PEM, which you can give to others')
+    .answer(show, describeShown);
+}
+
+async function create(who: string, options: VerbOptions & OutOptions & { cluster: string }): Promise<Told | undefined> {
+  const keys = keysOf(options);
+  if (who === 'issuer') {
+    const found = existsSync(keys.issuerFile);
+    const { cluster, keyPair } = await inKeys(keys.path, () => ensureIssuer(keys, options.cluster));
+    const { fingerprint } = keyPair;
+    const { issuerFile: file, trustFile } = keys;
+    const text = `issuer of cluster ${cluster}${found ? ', unchanged' : ''}\n${fingerprint}\n${file}\nservers trust it through ${trustFile}`;
+    return told(text, { name: 'issuer', fingerprint, cluster, file, trustFile });
+  }
+  const name = nameOf(who);
+  const file = options.out ?? keys.fileOf(name);
+  const keyPair = createKeyPair();
+  const replaced = options.out === undefined ? await inKeys(keys.path, () => putNewKey(keys, file, keyPair)) : undefined;
+  if (options.out !== undefined) await writeOut(file, formatKeyFile({ keyPair }), options.force);
+  if (isStdout(file)) return undefined;
+  const { fingerprint } = keyPair;
+  const text = `${name}\n${fingerprint}\n${file}${replaced === undefined ? '' : `\nreplaces ${replaced}, which was revoked`}`;
+  return told(text, { name, fingerprint, file, replaced });
+}
+
+async function list(options: VerbOptions & { issued?: boolean }) {
+  const keys = keysOf(options);
+  const issued = await keys.store.list();
+  return { keys: await keyViews(keys, issued, await trustedKeys(keys)), issued };
+}
+
+interface OutOptions {
+  out?: string;
+  force?: boolean;
+}
+
+interface GrantOptions extends VerbOptions, OutOptions {
+  ttl: number;
+  as?: string;
+  name?: string;
+}
+
+async function grant(who: string, texts: string[], options: GrantOptions) {
+  const keys = keysOf(options);
+  const capabilities = texts.map(readCapability);
+  return await inKeys(directoryOf(keys, who), () => grantInTurn(keys, who, capabilities, options));
+}
+
+/** Runs while the key directory is locked. @returns undefined if the token itself was written to stdout */
+async function grantInTurn(keys: KeyDirectory, who: string, capabilities: Capability[], options: GrantOptions) {
+  const { holder, file, name: own } = await holderOf(keys, who);
+  const out = options.out ?? (file ? undefined : '-');
+  const wanted = { holder, capabilities, ttlMs: options.ttl };
+  const by = options.as === undefined ? undefined : identityOf(await holding(placeOf(keys, options.as)));
+  const name = options.name ?? (by ? by.name : own);
+  if (name === undefined) throw new UsageError(`${who} has no name yet; give one with --name, such as user/alice`);
+  const { token, id, expiresAtMs } = by
+    ? await delegate(by, { ...wanted, name })
+    : await issue(await openIssuer(keys), { ...wanted, name });
+  const target = out ?? file!;
+  // A token is useless without its key, but it reveals what its holder may do, so --out does not overwrite files by default.
+  if (out !== undefined) await writeOut(out, `${token}\n`, options.force);
+  else await writeKeyFile(target, { keyPair: (await readKeyFile(target)).keyPair, token });
+  const hint = finderHint(capabilities);
+  if (!isStdout(target)) return { id, name, holder: holder.fingerprint, capabilities, expiresAtMs, file: target, hint };
+  if (hint !== undefined) process.stderr.write(`feitian: ${hint}\n`);
+  return undefined;
+}
+
+async function take(who: string, source: string, options: VerbOptions) {
+  const keys = keysOf(options);
+  const file = placeOf(keys, who);
+  const token = (await readTextInput(source)).trim();
+  const { name, grant } = await inKeys(directoryOf(keys, who), async () => {
+    const { keyPair } = await readKeyFile(file);
+    const identity = identityOf({ keyPair, token });
+    await writeKeyFile(file, { keyPair, token });
+    return identity;
+  });
+  return { id: grant.id, name, capabilities: grant.capabilities, expiresAtMs: grant.expiresAtMs, file };
+}
+
+async function rotate(who: string, options: NuwaOptions & { overlap?: number }): Promise<Told> {
+  const keys = keysOf(options);
+  const nowMs = Date.now();
+  if (who === 'issuer') {
+    const untilMs = nowMs + (options.overlap ?? 30 * DAY_MS);
+    const { issuer, previous } = await inKeys(keys.path, () => rotateIssuer(keys, untilMs - nowMs, nowMs));
+    const { fingerprint } = issuer.keyPair;
+    const text = `issuer: ${fingerprint}\ntokens signed by ${previous.fingerprint} stay valid until ${formatTime(untilMs)}`;
+    return told(text, { name: 'issuer', fingerprint, previous: previous.fingerprint, untilMs });
+  }
+  const rotated = await inKeys(directoryOf(keys, who), () => rotateKeyFile(placeOf(keys, who), keys, nowMs));
+  const fromMs = nowMs + (options.overlap ?? OVERLAP_MS);
+  const { name = nameOf(who), previous, fingerprint, expiresAtMs, hangsOnPrevious } = rotated;
+  const ends = expiresAtMs !== undefined && !hangsOnPrevious;
+  // The new key is already in place. If Nuwa cannot be reached, the old key stays valid until its token expires, and the error says so.
+  if (ends) await revokeEverywhere(keys, options, { of: previous, name, fromMs, reason: REPLACED + fingerprint, nowMs });
+  const old = ends ? `is valid until ${formatTime(fromMs)}` : 'had no token that needs to be revoked';
+  const state = hangsOnPrevious ? 'delegated its rights to the new key: do not revoke it, and ask for a new token soon' : old;
+  const previousUntilMs = ends ? fromMs : undefined;
+  return told(`${name}: ${fingerprint}\n${previous} ${state}`, { name, fingerprint, previous, previousUntilMs, expiresAtMs });
+}
+
+async function revokeVerb(who: string, options: NuwaOptions & { reason: string; force?: boolean }) {
+  const keys = keysOf(options);
+  const nowMs = Date.now();
+  const { of, name, expiresAtMs } = await revocableOf(keys, who);
+  const warning = options.force ? undefined : ((await cutOffBy(keys, of, nowMs)) ?? (await lockedOutBy(options.dir, of)));
+  if (warning !== undefined) throw new Error(warning);
+  await revokeEverywhere(keys, options, { of, name, reason: options.reason, expiresAtMs, nowMs });
+  return { revoked: of, name, reason: options.reason };
+}
+
+/** Revokes in Nuwa first, which is what servers follow; then in the local record, so that the issuer signs no further tokens for this key. */
+async function revokeEverywhere(
+  keys: KeyDirectory,
+  options: NuwaOptions,
+  {
+    of,
+    name = '',
+    reason,
+    fromMs,
+    expiresAtMs,
+    nowMs,
+  }: { of: string; name?: string; reason: string; fromMs?: number; expiresAtMs?: number; nowMs: number },
+): Promise<void> {
+  // No existing token can live longer than this, and a revoked key gets no new ones.
+  const until = expiresAtMs ?? nowMs + TOKEN_TTL_MS_MAX;
+  await withNuwa(options, (nuwa) => revoke(nuwa, { of, reason, expiresAtMs: until, fromMs })).catch((error: unknown) => {
+    throw new Error(`${of} is not revoked, because Nuwa could not be reached: ${messageOf(error)}`, { cause: error });
+  });
+  await inKeys(keys.path, async () => {
+    const known = (await keys.store.list()).find(({ id }) => id === of);
+    const blank = { id: of, name, holder: of, issuer: '', capabilities: [], issuedAtMs: nowMs, expiresAtMs: until };
+    await keys.store.put({ ...(known ?? blank), revoked: { fromMs: fromMs ?? nowMs, reason } });
+  });
+}
+
+async function show(what: string, options: VerbOptions & { public?: boolean }) {
+  const keys = keysOf(options);
+  const found = await subjectOf(keys, what);
+  const publicKey = found.kind === 'key' ? found.file.keyPair : found.kind === 'public' ? found.key : undefined;
+  if (options.public) {
+    if (!publicKey) throw new UsageError(`${what} is a token; only keys have a public key to print`);
+    return { fingerprint: publicKey.fingerprint, pem: formatPublicKey(publicKey) };
+  }
+  const issued = await keys.store.list();
+  const trusted = await trustedKeys(keys);
+  if (found.kind === 'token') return tokenViewOf(found.token, issued, trusted);
+  return found.kind === 'key' ? keyViewOf(found.file, issued, trusted) : publicViewOf(found.key, issued, trusted);
+}
+
+function describeShown(shown: Awaited<ReturnType<typeof show>>): string {
+  if ('pem' in shown) return shown.pem.trimEnd();
+  return 'fingerprint' in shown ? describeKey(shown) : describeToken(shown);
+}
+
+const keysOf = ({ dir }: VerbOptions): KeyDirectory => keyDirectory(join(dir, 'keys'));
+
+/** The directory whose lock protects a key file, so that two changes to the same key run one after the other. */
+const directoryOf = (keys: KeyDirectory, who: string): string => (isPath(who) ? dirname(who) : keys.path);
+
+async function holding(path: string): Promise<{ keyPair: Awaited<ReturnType<typeof readKeyFile>>['keyPair']; token: string }> {
+  const { keyPair, token } = await readKeyFile(path);
+  if (token === undefined) throw new Error(`${path} has a key but no token, so it has no rights to delegate`);
+  return { keyPair, token };
+}

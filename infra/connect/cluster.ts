@@ -1,0 +1,67 @@
+import { messageOf } from '../../services/base/errors.ts';
+import { silentLogger } from '../../services/base/log.ts';
+import type { KuafuClient } from '../../services/kuafu/contract.ts';
+import type { NuwaClient } from '../../services/nuwa/contract.ts';
+import type { PanguClient } from '../../services/pangu/contract.ts';
+import { type ClusterInfo, readClusterInfo } from '../cluster/cluster-file.ts';
+import { isWrittenByHand } from '../cluster/written-by-hand.ts';
+import { ClusterError } from '../errors.ts';
+import { answerOn } from '../terminal/answer.ts';
+import { commandIdentity } from './identity.ts';
+
+/** Reads `cluster.json`. */
+export async function clusterIn(dir: string): Promise<ClusterInfo> {
+  try {
+    return await readClusterInfo(dir);
+  } catch (error) {
+    if (error instanceof ClusterError) throw error;
+    const advice = isWrittenByHand(dir) ? 'see "Use the cluster" in docs/operations.md' : '`feitian up` rewrites it';
+    throw new Error(`${dir}/cluster.json is damaged; ${advice}: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+export interface Membership {
+  cluster: ClusterInfo;
+  nuwa: NuwaClient;
+  kuafu: KuafuClient;
+}
+
+/** Joins the cluster, runs `use`, and leaves again. */
+export async function inCluster<T>(dir: string, use: (member: Membership) => Promise<T>): Promise<T> {
+  const cluster = await clusterIn(dir);
+  const { joinCluster } = await import('../../services/nuwa/client.ts');
+  const identity = await commandIdentity(cluster);
+  const { nuwa, kuafu, leave } = await joinCluster({
+    cluster: cluster.name,
+    nuwa: cluster.nuwa.kuafu,
+    creator: 'feitian',
+    identity,
+    log: silentLogger,
+  });
+  try {
+    return await use({ cluster, nuwa, kuafu });
+  } finally {
+    await leave();
+  }
+}
+
+export function withPangu<T>(dir: string, use: (pangu: PanguClient) => Promise<T>): Promise<T> {
+  return inCluster(dir, (member) => usePangu(member, use));
+}
+
+/** Opens a client of Pangu, runs `use`, and closes the client. */
+export async function usePangu<T>({ cluster, nuwa, kuafu }: Membership, use: (pangu: PanguClient) => Promise<T>): Promise<T> {
+  const { createPangu } = await import('../../services/pangu/client.ts');
+  const pangu = createPangu({ cluster: cluster.name, kuafu, nuwa, log: silentLogger });
+  try {
+    return await use(pangu);
+  } finally {
+    await pangu.close();
+  }
+}
+
+/** Verbs that need all of a cluster. */
+export const onCluster = answerOn<Membership>(({ dir }, use) => inCluster(dir, use));
+
+/** Verbs for files. */
+export const onPangu = answerOn<PanguClient>(({ dir }, use) => withPangu(dir, use));

@@ -1,0 +1,79 @@
+import { messageOf, unless } from '../../services/base/errors.ts';
+import { childrenOf } from '../../services/dayu/client.ts';
+import {
+  DAYU_AGENT_SERVICE,
+  DAYU_MASTER_SERVICE,
+  dayuAgentService,
+  dayuMasterService,
+  type Instance,
+} from '../../services/dayu/contract.ts';
+import { compareNames } from '../../services/dayu/core/planner.ts';
+import { NODES_PATH } from '../../services/fuxi/contract.ts';
+import type { ServiceClient } from '../../services/kuafu/contract.ts';
+import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
+import { answerOn } from '../terminal/answer.ts';
+import { inCluster, type Membership } from './cluster.ts';
+
+export function dayuMasterOf({ cluster, kuafu }: Membership): ServiceClient<typeof dayuMasterService> {
+  return kuafu.service(dayuMasterService, `nuwa://${cluster.name}/${DAYU_MASTER_SERVICE}/`);
+}
+
+/** Verbs that ask Dayu's master. */
+export const onDayu = answerOn<ServiceClient<typeof dayuMasterService>>(({ dir }, use) =>
+  inCluster(dir, (member) => use(dayuMasterOf(member))),
+);
+
+export function dayuAgentOf({ cluster, kuafu }: Membership, node: string): ServiceClient<typeof dayuAgentService> {
+  return kuafu.service(dayuAgentService, `nuwa://${cluster.name}/${DAYU_AGENT_SERVICE}/${node}`);
+}
+
+/** Limits how long a node that is down delays the command. */
+export const AGENT_TIMEOUT_MS = 3_000;
+
+/** Instances of an application (or of all), as reported by the registered agents. `silent` lists the nodes that did not answer. */
+export async function instancesOf(member: Membership, application?: string): Promise<{ instances: Instance[]; silent: string[] }> {
+  const { found, silent } = await askAgents(
+    member,
+    async (agent) => (await agent.instances({}, { timeoutMs: AGENT_TIMEOUT_MS })).instances,
+  );
+  return { instances: found.filter((each) => application === undefined || each.application === application), silent };
+}
+
+/** Nodes of the cluster whose agent is not registered. Empty for a key that may not list them. */
+export async function downNodes({ nuwa }: Membership): Promise<string[]> {
+  const namesIn = async (path: string): Promise<string[]> =>
+    (await childrenOf(nuwa, path)).map((child) => child.path.slice(path.length + 1));
+  const lists = await Promise.all([NODES_PATH, `${SERVICES_PATH}/${DAYU_AGENT_SERVICE}`].map(namesIn)).catch(unless('PermissionDenied'));
+  const [nodes = [], up = []] = lists ?? [];
+  return nodes.filter((node) => !up.includes(node)).sort(compareNames);
+}
+
+export const tellSilent = (silent: readonly string[]): void => void process.stderr.write(`feitian: no answer from ${silent.join(', ')}\n`);
+
+/** The logs that an application has left on the nodes. `instance`: as in `feitian dayu ps`. */
+export async function leftLogs(member: Membership, application: string): Promise<{ node: string; instance: string }[]> {
+  const { found } = await askAgents(member, async (agent, node) =>
+    (await agent.logs({ application }, { timeoutMs: AGENT_TIMEOUT_MS })).instances.map((instance) => ({ node, instance })),
+  );
+  return found;
+}
+
+export async function askAgents<T>(
+  member: Membership,
+  ask: (agent: ServiceClient<typeof dayuAgentService>, node: string) => Promise<T[]>,
+): Promise<{ found: T[]; silent: string[] }> {
+  const { children } = await member.nuwa.list(`${SERVICES_PATH}/${DAYU_AGENT_SERVICE}`).catch(() => ({ children: [] }));
+  const nodes = children.map((child) => child.path.slice(child.path.lastIndexOf('/') + 1)).sort(compareNames);
+  const silent: string[] = [];
+  const perNode = await Promise.all(
+    nodes.map(async (node) => {
+      try {
+        return await ask(dayuAgentOf(member, node), node);
+      } catch (error) {
+        silent.push(`${node} (${messageOf(error)})`);
+        return [];
+      }
+    }),
+  );
+  return { found: perNode.flat(), silent };
+}

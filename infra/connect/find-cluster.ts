@@ -1,0 +1,22 @@
+import { readdirSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { sortEntries } from '../cluster/layout.ts';
+
+/** Finds the cluster of a project from its subfolders: the nearest directory `name` here or above that contains a cluster, or else `name` here. */
+export function findCluster(name: string, from: string = process.cwd()): string {
+  for (let directory = resolve(from); ; directory = dirname(directory)) {
+    const found = join(directory, name);
+    if (holdsCluster(found)) return directory === resolve(from) ? name : found;
+    if (directory === dirname(directory)) return name;
+  }
+}
+
+function holdsCluster(directory: string): boolean {
+  try {
+    const names = readdirSync(directory);
+    // Only accept our own directories. In a shared one such as /tmp, another user could plant a cluster that our files would go to.
+    return (names.includes('cluster.json') || sortEntries(names).begun) && statSync(directory).uid === process.getuid?.();
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,12 @@
+import type { ServiceClient } from '../../services/kuafu/contract.ts';
+import { SHENNONG_SERVICE, shennongService } from '../../services/shennong/contract.ts';
+import { answerOn } from '../terminal/answer.ts';
+import { inCluster, type Membership } from './cluster.ts';
+
+export type Shennong = ServiceClient<typeof shennongService>;
+
+export const shennongOf = ({ cluster, kuafu }: Membership): Shennong =>
+  kuafu.service(shennongService, `nuwa://${cluster.name}/${SHENNONG_SERVICE}/`);
+
+/** Verbs that ask Shennong. */
+export const onShennong = answerOn<Shennong>(({ dir }, use) => inCluster(dir, (member) => use(shennongOf(member))));

@@ -1,0 +1,50 @@
+import { join } from 'node:path';
+import type { Client } from '@temporalio/client';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
+import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import { temporalFromEnvironment } from '../temporal-config.ts';
+import { answerOn } from '../terminal/answer.ts';
+import { clusterIn } from './cluster.ts';
+
+/** After this time, print what we wait for. */
+const PATIENCE_MS = 2_000;
+
+/** Connects to the Temporal server of the cluster and runs `use`. */
+export async function withTemporal<T>(dir: string, use: (client: Client, cluster: ClusterInfo) => Promise<T>): Promise<T> {
+  const cluster = await clusterIn(dir);
+  const config = await temporalConfig(dir, cluster);
+  const { connectClient } = await import('../temporal/connect.ts');
+  const tell = setTimeout(() => process.stderr.write(`feitian: waiting for Temporal at ${config.address} …\n`), PATIENCE_MS);
+  const client = await connectClient(config).finally(() => clearTimeout(tell));
+  try {
+    return await use(client, cluster);
+  } finally {
+    await client.connection.close();
+  }
+}
+
+/** Address and namespace come from cluster.json. Keys and certificates are never stored there, so they come from the environment. */
+export async function temporalConfig(dir: string, { temporal: { address, namespace } }: ClusterInfo): Promise<TemporalConfig> {
+  const named = await temporalFromEnvironment(process.env, join(dir, 'tls'));
+  return named?.address === address ? { ...named, namespace } : { address, namespace };
+}
+
+/** Address of the workflows in Temporal's Web UI; `undefined` when the address of the Web UI is unknown. */
+export function workflowsAddress({ temporal: { ui, namespace } }: ClusterInfo): string | undefined {
+  const base = ui?.replace(/\/+$/, '');
+  return base && `${base}/namespaces/${encodeURIComponent(namespace)}/workflows`;
+}
+
+/** The same for one run. */
+export function webAddress(cluster: ClusterInfo, workflowId: string, runId: string): string | undefined {
+  const base = workflowsAddress(cluster);
+  return base && `${base}/${encodeURIComponent(workflowId)}/${runId}/history`;
+}
+
+export interface Temporal {
+  client: Client;
+  cluster: ClusterInfo;
+}
+
+/** Verbs that are plain Temporal clients. */
+export const onTemporal = answerOn<Temporal>(({ dir }, use) => withTemporal(dir, (client, cluster) => use({ client, cluster })));

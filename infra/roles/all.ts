@@ -1,0 +1,44 @@
+import { dayuMasterRole } from '../../services/dayu/role.ts';
+import { ecsBridgeRole } from '../../services/ecs/role.ts';
+import { fuxiMasterRole } from '../../services/fuxi/role.ts';
+import { kuafuProxyRole } from '../../services/kuafu/role.ts';
+import { nuwaRole } from '../../services/nuwa/role.ts';
+import { odpsRole } from '../../services/odps/role.ts';
+import { ossRole } from '../../services/oss/role.ts';
+import { otsRole } from '../../services/ots/role.ts';
+import { panguChunkRole, panguMasterRole } from '../../services/pangu/role.ts';
+import type { Role } from '../../services/roles/contract.ts';
+import { routerRole } from '../../services/router/role.ts';
+import { shennongRole } from '../../services/shennong/role.ts';
+import { zhongkuiRole } from '../../services/zhongkui/role.ts';
+import { tuboRole } from './tubo-role.ts';
+import { workerRole } from './worker-role.ts';
+
+/** All roles, in the order in which a cluster starts them. */
+const ALL = [
+  nuwaRole,
+  panguMasterRole,
+  panguChunkRole,
+  fuxiMasterRole,
+  dayuMasterRole,
+  tuboRole,
+  workerRole,
+  shennongRole,
+  zhongkuiRole,
+  routerRole,
+  ossRole,
+  { ...otsRole, load: async () => (await import('./ots.ts')).start },
+  odpsRole,
+  ecsBridgeRole,
+  kuafuProxyRole,
+] as const satisfies readonly Role[];
+export type RoleName = (typeof ALL)[number]['name'];
+
+export const ROLES: ReadonlyMap<string, Role> = new Map(ALL.map((role) => [role.name, role]));
+export const ROLE_NAMES: readonly RoleName[] = ALL.map(({ name }) => name);
+
+export function isRoleName(name: string): name is RoleName {
+  return ROLES.has(name);
+}
+
+export const roleOf = (name: RoleName): Role => ROLES.get(name)!;

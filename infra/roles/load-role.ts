@@ -1,0 +1,18 @@
+import { onDemand } from '../../services/base/on-demand.ts';
+import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
+import { type RoleName, roleOf } from './all.ts';
+
+/** Starts a role in this process. If it asks for workflows, it is connected to Temporal until it stops. */
+export async function startRole(name: RoleName, config: RoleConfig): Promise<RunningRole> {
+  const start = await roleOf(name).load();
+  const port = onDemand(async () => (await import('../temporal/workflow-port.ts')).createWorkflowPort(config.temporal!));
+  const disconnect = async (): Promise<void> => (await port.ifOpened())?.close();
+  const stopped = (stop: () => Promise<void>) => () => stop().finally(disconnect);
+  try {
+    const role = await start({ ...config, workflows: port.get });
+    return { ...role, stop: stopped(role.stop), ...(role.end ? { end: stopped(role.end) } : {}) };
+  } catch (error) {
+    await disconnect();
+    throw error;
+  }
+}

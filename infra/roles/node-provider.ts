@@ -1,0 +1,41 @@
+import { access } from 'node:fs/promises';
+import { ApplicationFailure } from '@temporalio/activity';
+import type { NodeProvider } from '../../activities/dayu/node-services.ts';
+import { askControl, type ControlQuestion } from '../cluster/control.ts';
+import { layoutOf } from '../cluster/layout.ts';
+import { type ClusterCode, ClusterError } from '../errors.ts';
+
+/** Errors that may not occur again at the next try. */
+const AGAIN: readonly ClusterCode[] = ['NotRunning', 'Leftovers'];
+
+/**
+ * Adds and removes the machines of nodes. In a local cluster (FEITIAN_DIR) the launcher does this through its control socket. In other clusters a
+ * person does it.
+ * If the launcher is dead, the activity is retried until it is back, because nobody else can start nodes.
+ */
+export function createNodeProvider(dir: string | undefined): NodeProvider {
+  const layout = dir === undefined ? undefined : layoutOf(dir);
+  /** @returns false if there is no local cluster */
+  const ask = async (question: ControlQuestion): Promise<boolean> => {
+    if (!layout || !(await exists(layout.recordFile))) return false;
+    try {
+      await askControl(layout.controlSocket, question);
+      return true;
+    } catch (error) {
+      if (!(error instanceof ClusterError) || AGAIN.includes(error.code)) throw error;
+      throw ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason, cause: error });
+    }
+  };
+  return {
+    add: async ({ id, rack }) => ((await ask({ method: 'addNode', id, rack })) ? 'launcher' : 'manual'),
+    remove: async (id) => ((await ask({ method: 'removeNode', id })) ? 'launcher' : 'manual'),
+    deleteData: async (id) => void (await ask({ method: 'removeNode', id, deleteData: true })),
+  };
+}
+
+function exists(path: string): Promise<boolean> {
+  return access(path).then(
+    () => true,
+    () => false,
+  );
+}

@@ -1,0 +1,30 @@
+/** The schema `ots` in a database of RDS. It gets the migrations of the cluster that have `ots` in their name, and records them in `ots.migrations`. */
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import postgres from 'postgres';
+import { MIGRATION_LOCK, MIGRATIONS_FOLDER } from '../database.ts';
+
+export const isOtsMigration = (file: string): boolean => /^\d+_ots([_-].*)?\.sql$/.test(file);
+
+/** See `Machine.migrate`. Several processes can call this at once. */
+export async function migrateOts(url: string, { mayCreate }: { mayCreate: boolean }, folder = MIGRATIONS_FOLDER): Promise<boolean> {
+  const files = (await readdir(folder)).filter(isOtsMigration).sort();
+  const client = postgres(url, { max: 1, prepare: false, onnotice: () => {}, connect_timeout: 5 });
+  try {
+    return await client.begin(async (sql) => {
+      await sql`select pg_advisory_xact_lock(${MIGRATION_LOCK})`;
+      const isMade = (await sql`select from pg_tables where schemaname = 'ots' and tablename = 'migrations'`).length > 0;
+      if (!isMade && !mayCreate) return false;
+      const applied = isMade ? (await sql`select name from ots.migrations`).map(({ name }) => name) : [];
+      // It writes nothing if all are applied, so a front can start while the database is read-only.
+      for (const file of files.filter((each) => !applied.includes(each))) {
+        await sql.unsafe(await readFile(join(folder, file), 'utf8'));
+        await sql`create table if not exists ots.migrations (name text primary key)`;
+        await sql`insert into ots.migrations values (${file})`;
+      }
+      return true;
+    });
+  } finally {
+    await client.end({ timeout: 5 });
+  }
+}

@@ -1,0 +1,91 @@
+import { Worker } from '@temporalio/worker';
+import { beating } from '../../activities/beating.ts';
+import { createDeploy } from '../../activities/dayu/deploy.ts';
+import { createLeaveTubo } from '../../activities/dayu/leave-tubo.ts';
+import { createObserve } from '../../activities/dayu/observe.ts';
+import { createRemoveApplication } from '../../activities/dayu/remove-application.ts';
+import { createRunBatch } from '../../activities/fuxi/run-batch.ts';
+import type { NodeActivities } from '../../activities/index.ts';
+import { createPrepareDatabaseNode, createRejectedDatabaseParameters } from '../../activities/rds/prepare-node.ts';
+import { createLogger } from '../../services/base/log.ts';
+import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
+import type { InstancesUse } from '../../services/dayu/agent/agent.ts';
+import { startDayuAgent } from '../../services/dayu/agent/server.ts';
+import { probeNode } from '../../services/ecs/probe-node.ts';
+import { tuboQueue } from '../../services/fuxi/contract.ts';
+import { startTubo, type Tubo } from '../../services/fuxi/tubo/server.ts';
+import { tellNode } from '../../services/shennong/client.ts';
+import { clearOldLogs } from '../cluster/limit-logs.ts';
+import { databasePrograms } from '../setup/database-programs.ts';
+import { connectWorker } from '../temporal/connect-worker.ts';
+import { runUntilStopped } from '../temporal/run-worker.ts';
+import { prepareRuntime } from '../temporal/runtime.ts';
+import { traceActivities } from '../temporal/trace.ts';
+import { createWorkflowPort } from '../temporal/workflow-port.ts';
+
+/** More than the number of containers that a node ever has. FuxiMaster limits what runs here. */
+const BATCHES_MAX = 2_000;
+
+/** Role `tubo`: the node's agents for jobs and for services, and a Temporal worker that polls the node's task queue. */
+export async function start(config: RoleConfig): Promise<RunningRole> {
+  const { temporal, node } = config;
+  if (!temporal || !node) throw new Error('role tubo needs a node and the address of Temporal');
+  const log = createLogger({ role: 'tubo', node: node.id });
+  await prepareRuntime(log);
+  const [connection, workflows] = await Promise.all([connectWorker(temporal), createWorkflowPort(temporal)]);
+  // The agent first: it adopts the services that run, and takes back the entry of the last Tubo, which the next one then replaces.
+  let used: InstancesUse | undefined;
+  let tubo: Tubo | undefined;
+  const onUse = (use: InstancesUse): void => {
+    used = use;
+    tubo?.leaveToServices(use);
+  };
+  const agent = await startDayuAgent(config, { onUse });
+  tubo = await startTubo(config, { workflows });
+  if (used) tubo.leaveToServices(used);
+  const activities: NodeActivities = {
+    runBatch: createRunBatch(tubo),
+    deploy: createDeploy(agent),
+    removeApplication: createRemoveApplication(agent),
+    observe: createObserve(agent),
+    leaveTubo: createLeaveTubo(tubo),
+    prepareDatabaseNode: createPrepareDatabaseNode(databasePrograms(node.id)),
+    rejectedDatabaseParameters: createRejectedDatabaseParameters(databasePrograms(node.id)),
+    probeMachineNode: probeNode,
+    cleanLogs: ({ olderThanMs }) => beating(() => clearOldLogs(config.dataDir, Date.now() - olderThanMs)),
+  };
+  const worker = await Worker.create({
+    connection,
+    namespace: temporal.namespace,
+    taskQueue: tuboQueue(node.id),
+    activities,
+    interceptors: { activity: [traceActivities] },
+    identity: `tubo@${node.id}`,
+    maxConcurrentActivityTaskExecutions: BATCHES_MAX,
+    maxConcurrentActivityTaskPolls: 5,
+    // A cancelled batch is reported in the reply to a heartbeat, so heartbeats are not throttled.
+    maxHeartbeatThrottleInterval: '1 second',
+    defaultHeartbeatThrottleInterval: '1 second',
+    // When Tubo stops, it kills its containers at once. Then the activities only need to report that.
+    shutdownGraceTime: 0,
+    shutdownForceTime: '10 seconds',
+  });
+  const running = runUntilStopped(worker, log);
+  const stopTelling = tellNode(config);
+
+  let stopped: Promise<void> | undefined;
+  const stop = async (agentStopped: Promise<void>): Promise<void> => {
+    if (worker.getState() === 'RUNNING') worker.shutdown();
+    // Services may need time to stop, independently of the worker.
+    await Promise.all([running, agentStopped]);
+    await tubo.stop();
+    stopTelling();
+    await workflows.close();
+    await connection.close();
+  };
+  return {
+    address: tubo.address,
+    stop: () => (stopped ??= stop(agent.letGo())),
+    end: () => (stopped ??= stop(agent.stop())),
+  };
+}

@@ -1,0 +1,19 @@
+import type { Role } from '../../services/roles/contract.ts';
+
+export const workerRole = {
+  name: 'worker',
+  about: 'runs the workflows of jobs, rollouts and backups',
+  needs: { nuwa: true, temporal: true },
+  stops: 'work',
+  rights: (at) => [
+    // For snapshots in backups.
+    { resource: at('nuwa'), operations: ['admin'] },
+    { resource: at('pangu'), operations: ['read', 'write', 'admin'] },
+    { resource: at('fuxi'), operations: ['read', 'write', 'run', 'admin'] },
+    { resource: at('dayu'), operations: ['read', 'write', 'run', 'admin'] },
+    // For remedies.
+    { resource: at('shennong'), operations: ['read'] },
+    { resource: at('zhongkui', 'revoked'), operations: ['write'] },
+  ],
+  load: async () => (await import('./worker.ts')).start,
+} as const satisfies Role;

@@ -1,0 +1,166 @@
+import { type NativeConnection, Worker } from '@temporalio/worker';
+import { createActivities } from '../../activities/index.ts';
+import { createLogger } from '../../services/base/log.ts';
+import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
+import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, dayuAgentService, dayuMasterService } from '../../services/dayu/contract.ts';
+import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
+import { connectObjects } from '../../services/datasets/files/object-files.ts';
+import { SharedFiles } from '../../services/datasets/files/shared-files.ts';
+import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
+import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
+import { joinCluster } from '../../services/nuwa/client.ts';
+import { createTaskCutter } from '../../services/odps/client.ts';
+import { ODPS_SERVICE, odpsService } from '../../services/odps/contract.ts';
+import { OSS_SERVICE } from '../../services/oss/contract.ts';
+import { ossFilesService } from '../../services/oss/files-contract.ts';
+import { ossWorkService } from '../../services/oss/work-contract.ts';
+import { OTS_SERVICE } from '../../services/ots/contract.ts';
+import { otsWorkService } from '../../services/ots/work-contract.ts';
+import { createPangu } from '../../services/pangu/client.ts';
+import { MASTER_SERVICE, masterService } from '../../services/pangu/master-contract.ts';
+import { SHENNONG_SERVICE, shennongService } from '../../services/shennong/contract.ts';
+import { flushDatabaseLogs } from '../backup/database-logs.ts';
+import { withClonedDisks } from '../backup/machine-disks.ts';
+import { startReportingBackups } from '../backup/report-backups.ts';
+import { createBackupSources } from '../backup/sources.ts';
+import { launchersProcesses } from '../cluster/launchers-processes.ts';
+import { createNodeProvider } from './node-provider.ts';
+import { startCaringForDatabases } from '../temporal/care-for-databases.ts';
+import { startCaringForMachines } from '../temporal/care-for-machines.ts';
+import { startCleaningEndedJobs } from '../temporal/clean-ended-jobs.ts';
+import { startCleaningFailedJobs } from '../temporal/clean-failed-jobs.ts';
+import { startCleaningSentPrograms } from '../temporal/clean-sent-programs.ts';
+import { connectClient } from '../temporal/connect.ts';
+import { connectWorker } from '../temporal/connect-worker.ts';
+import { startDailyOssWork } from '../temporal/daily-oss-work.ts';
+import { runUntilStopped } from '../temporal/run-worker.ts';
+import { isRunning, runStatus } from '../temporal/running-workflows.ts';
+import { prepareRuntime } from '../temporal/runtime.ts';
+import { readScheduleFields } from '../temporal/schedule-fields.ts';
+import { startRemedies } from '../temporal/start-remedies.ts';
+import { traceActivities } from '../temporal/trace.ts';
+import { startWantedRepairs } from '../temporal/wanted-repairs.ts';
+import { workflowBundle } from '../workflow-bundle.ts';
+
+/** The role `worker`: runs the workflows and all activities that are not bound to a node. Any number of workers can run in parallel. */
+export async function start(config: RoleConfig): Promise<RunningRole> {
+  if (!config.temporal) throw new Error('the role worker needs a Temporal server: set TEMPORAL_ADDRESS');
+  const { cluster, temporal } = config;
+  const log = createLogger({ role: 'worker' });
+  await prepareRuntime(log);
+  const [member, bundle, connection, client] = await Promise.all([
+    joinCluster({ cluster, nuwa: config.nuwa, creator: 'worker', identity: config.identity, log }),
+    workflowBundle(log),
+    connectWorker(temporal),
+    connectClient(temporal),
+  ]);
+  const pangu = createPangu({ cluster, kuafu: member.kuafu, nuwa: member.nuwa, log });
+  const fuxiMaster = member.kuafu.service(fuxiMasterService, `nuwa://${cluster}/${FUXI_MASTER_SERVICE}/`);
+  const nodeServices = {
+    panguMaster: member.kuafu.service(masterService, `nuwa://${cluster}/${MASTER_SERVICE}/`),
+    nuwa: member.nuwa,
+    nodeProvider: createNodeProvider(process.env.FEITIAN_DIR),
+    isRunning: (workflowId: string, runId: string) => isRunning(client, workflowId, runId),
+  };
+  const backupSources = createBackupSources({
+    cluster,
+    dir: process.env.FEITIAN_DIR,
+    databaseUrl: config.databaseUrl,
+    kuafu: member.kuafu,
+    nuwa: config.nuwa,
+    scratch: config.dataDir,
+  });
+  if (config.requireSubmitter && !config.guard) throw new Error('--require-submitter needs keys, so it cannot be combined with --insecure');
+  const submitters = config.requireSubmitter ? { guard: config.guard!, cluster } : undefined;
+  const ossWork = member.kuafu.service(ossWorkService, `nuwa://${cluster}/${OSS_SERVICE}/`);
+  const dayuMaster = member.kuafu.service(dayuMasterService, `nuwa://${cluster}/${DAYU_MASTER_SERVICE}/`);
+  const shennong = member.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`);
+  const sharedDirectories = config.sharedDirectories ?? [];
+  const storage = { pangu, objects: async () => connectObjects(member.kuafu, cluster) };
+  const worker = await createWorker(
+    connection,
+    temporal.namespace,
+    bundle,
+    createActivities({
+      pangu,
+      sharedFiles: new SharedFiles(sharedDirectories),
+      sql: createSqlPlanner(storage, sharedDirectories),
+      cutTask: createTaskCutter(storage, sharedDirectories),
+      fuxiMaster,
+      dayuMaster,
+      dayuAgent: (node) => member.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),
+      ossFiles: member.kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`),
+      ossWork,
+      otsWork: member.kuafu.service(otsWorkService, `nuwa://${cluster}/${OTS_SERVICE}/`),
+      odps: member.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),
+      shennong,
+      schedules: {
+        fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
+        hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
+      },
+      supervised: launchersProcesses(process.env.FEITIAN_DIR),
+      backupSources,
+      flushDatabaseLogs: () => flushDatabaseLogs({ ...member, log }),
+      withClonedDisks: (set, readTables) => withClonedDisks({ ...member, pangu, log }, set, readTables),
+      kuafu: member.kuafu,
+      nuwaServers: config.nuwa,
+      ...nodeServices,
+      ...(submitters ? { submitters } : {}),
+      ...(config.guard ? { pushers: { guard: config.guard, cluster } } : {}),
+      ...(submitters && config.identity ? { jobSigner: config.identity } : {}),
+    }),
+  );
+  const running = runUntilStopped(worker, log);
+  const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
+  const backups = startReportingBackups({ nuwa: member.nuwa, client, log });
+  const cleaning = [
+    startCaringForDatabases({ nuwa: member.nuwa, kuafu: member.kuafu, pangu, client, log }),
+    startCaringForMachines({ nuwa: member.nuwa, kuafu: member.kuafu, dayuMaster, client, log }),
+    startRemedies({ shennong, client, log }),
+    startDailyOssWork({ ossWork, client, log }),
+    startCleaningEndedJobs({ pangu, client, log }),
+    startCleaningFailedJobs({ pangu, log }),
+    startCleaningSentPrograms({ pangu, client, log }),
+  ];
+
+  let stopped: Promise<void> | undefined;
+  const stop = async (): Promise<void> => {
+    // The SDK handles the signal too, and may have started the shutdown already.
+    if (worker.getState() === 'RUNNING') worker.shutdown();
+    await running;
+    await Promise.all([repairs.stop(), backups.stop(), ...cleaning.map((loop) => loop.stop())]);
+    await pangu.close();
+    await member.leave();
+    await client.connection.close();
+    await connection.close();
+  };
+  return { stop: () => (stopped ??= stop()) };
+}
+
+function createWorker(
+  connection: NativeConnection,
+  namespace: string,
+  workflowBundle: { code: string },
+  activities: object,
+): Promise<Worker> {
+  return Worker.create({
+    connection,
+    namespace,
+    taskQueue: FEITIAN_QUEUE,
+    workflowBundle,
+    activities,
+    interceptors: { activity: [traceActivities] },
+    // Two of these polls take new workflows, the others take steps of those that run here. So when many jobs come at once, the first ones end before the last
+    // ones begin. There must be more executions than polls, because a poll that waits counts as one.
+    maxConcurrentWorkflowTaskPolls: 10,
+    maxConcurrentWorkflowTaskExecutions: 12,
+    maxConcurrentActivityTaskPolls: 10,
+    maxConcurrentActivityTaskExecutions: 100,
+    // A pause cancels steps, and they learn of it in the reply to a heartbeat.
+    maxHeartbeatThrottleInterval: '1 second',
+    // How long a workflow waits for its worker if that was killed; half of the default. With a shorter time, workflows would be replayed elsewhere
+    // although their worker is only busy.
+    stickyQueueScheduleToStartTimeout: '5 seconds',
+    shutdownGraceTime: '5 seconds',
+  });
+}

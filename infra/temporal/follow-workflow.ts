@@ -1,0 +1,104 @@
+/** Shows how a workflow goes, through queries until it has ended. They add nothing to its history. */
+import { setMaxListeners } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { WorkflowHandle } from '@temporalio/client';
+import type { Picture } from '../terminal/picture.ts';
+
+const INTERVAL_MS = 300;
+/** Limits how long a stopped worker delays the display. */
+const QUERY_TIMEOUT_MS = 3_000;
+const LAST_QUERY_TIMEOUT_MS = 15_000;
+
+/** Returns `undefined` when no worker answers or the workflow does not know the query yet. */
+export async function ask<Answer>(handle: WorkflowHandle, query: string, timeoutMs = QUERY_TIMEOUT_MS): Promise<Answer | undefined> {
+  try {
+    return await handle.client.withDeadline(Date.now() + timeoutMs, () => handle.query<Answer>(query));
+  } catch {
+    return undefined;
+  }
+}
+
+export function queryProgress<Progress>(handle: WorkflowHandle, timeoutMs?: number): Promise<Progress | undefined> {
+  return ask(handle, 'progress', timeoutMs);
+}
+
+/** Sends an update. If the workflow refuses it, the error is the workflow's own. */
+export async function sendUpdate(handle: WorkflowHandle, name: string, args: unknown[] = []): Promise<void> {
+  await handle.executeUpdate(name, { args: args as [unknown] }).catch((error: Error) => {
+    throw error.name === 'WorkflowUpdateFailedError' && error.cause instanceof Error ? error.cause : error;
+  });
+}
+
+/**
+ * `ended` resolves when the workflow has ended in any way, or when `stop` was called. Call `stop` before closing the connection, because a poll
+ * that is still open would then crash the process.
+ */
+function awaitEnd(handle: WorkflowHandle): { ended: Promise<true>; stop(): void } {
+  const polling = new AbortController();
+  setMaxListeners(0, polling.signal); // each poll adds a listener
+  const ended = handle.client
+    .withAbortSignal(polling.signal, () => handle.result())
+    .then(
+      () => true as const,
+      () => true as const,
+    );
+  return { ended, stop: () => polling.abort() };
+}
+
+/** The final progress of a workflow that has ended. It stays on the screen, so allow a busy worker more time. */
+export function lastProgress<Progress>(handle: WorkflowHandle): Promise<Progress | undefined> {
+  return queryProgress(handle, LAST_QUERY_TIMEOUT_MS);
+}
+
+interface FollowOptions {
+  /** Time between two queries. @default 300 */
+  intervalMs?: number;
+  signal?: AbortSignal | undefined;
+}
+
+/**
+ * Calls `look` again and again, the last time after the workflow has ended. Stops earlier when `look` returns true or the signal aborts.
+ * @returns whether the workflow has ended
+ */
+export async function followWorkflow(
+  handle: WorkflowHandle,
+  look: () => Promise<boolean | undefined>,
+  { intervalMs = INTERVAL_MS, signal }: FollowOptions = {},
+): Promise<boolean> {
+  const { ended, stop } = awaitEnd(handle);
+  signal?.addEventListener('abort', stop);
+  try {
+    for (;;) {
+      // Waits first, because a query right after the start delays short jobs by two seconds.
+      const over = await Promise.race([ended, delay(intervalMs, false, { ref: false, signal }).catch(() => false)]);
+      if (signal?.aborted) return false;
+      if ((await look()) || over) return over;
+    }
+  } finally {
+    signal?.removeEventListener('abort', stop);
+    stop();
+    await ended;
+  }
+}
+
+/** Passes the progress of a workflow to `seen`, as `followWorkflow` does with its own function. */
+export function followProgress<Progress>(
+  handle: WorkflowHandle,
+  seen: (progress: Progress) => boolean | undefined | Promise<undefined>,
+  options?: FollowOptions,
+): Promise<boolean> {
+  const look = async (): Promise<boolean | undefined> => {
+    const progress = await queryProgress<Progress>(handle);
+    return progress && (await seen(progress));
+  };
+  return followWorkflow(handle, look, options);
+}
+
+/** Draws the progress of a workflow until the workflow has ended or the signal aborts. */
+export async function showProgress<Progress>(handle: WorkflowHandle, picture: Picture<Progress>, options?: FollowOptions): Promise<void> {
+  try {
+    await followProgress<Progress>(handle, (progress) => void picture.show(progress), options);
+  } finally {
+    picture.stop();
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * Shared by the verbs that start a workflow. Each prints the workflow's id and its page in the Web UI, and with `--wait` or `--watch` stays until
+ * the workflow has ended. All are plain Temporal clients: any other client can start the same workflows.
+ */
+import { randomBytes } from 'node:crypto';
+import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId, WorkflowStartOptions } from '@temporalio/client';
+import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
+import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import { print, printJson, SilentFailure } from '../terminal/action.ts';
+import { describeFailure, explainFailure } from './failure.ts';
+import { lastProgress } from './follow-workflow.ts';
+import { type Temporal, webAddress, withTemporal } from '../connect/temporal.ts';
+import type { Verb, VerbOptions } from '../cli/shared/verb.ts';
+
+export interface StartOptions extends VerbOptions {
+  id?: string;
+  wait?: boolean;
+  watch?: boolean;
+}
+
+export const withFollowing = (command: Verb): Verb =>
+  command.option('--wait', 'wait until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show the progress');
+
+/** An id that people can type, such as `drain-node-4-1a2b3c`. */
+export const shortId = (...words: string[]): string => [...words, randomBytes(3).toString('hex')].join('-');
+
+/** Starts a workflow with one document as its input. */
+export function startWorkflow(
+  client: Client,
+  type: string,
+  workflowId: string,
+  document: unknown,
+  options: Partial<WorkflowStartOptions> = {},
+): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  return client.workflow.start(type, { taskQueue: FEITIAN_QUEUE, workflowId, args: [document], staticSummary: workflowId, ...options });
+}
+
+/** What a verb prints of a workflow that it started. */
+export interface Started {
+  id: string;
+  runId?: string;
+  ui?: string;
+}
+
+export function startedOf(
+  cluster: ClusterInfo,
+  { workflowId: id, firstExecutionRunId: runId }: WorkflowHandleWithFirstExecutionRunId,
+): Started {
+  return { id, runId, ui: webAddress(cluster, id, runId) };
+}
+
+export function tellStarted(started: Started, { json }: VerbOptions): void {
+  if (json) printJson(started);
+  else print(started.ui ? `${started.id}\n${started.ui}` : started.id);
+}
+
+/** How workflows of one kind are followed. */
+export interface Following {
+  /** Waits for the end and prints the result. */
+  untilEnd(handle: WorkflowHandle, started: Started, options: StartOptions, at: Temporal): Promise<void>;
+  /** Without `--wait`: looks at the beginning. @returns whether the workflow has ended already, so that its end is printed. */
+  hasEndedEarly?(handle: WorkflowHandle): Promise<boolean>;
+}
+
+export async function startAndFollow(
+  options: StartOptions,
+  start: (client: Client, cluster: ClusterInfo) => Promise<WorkflowHandleWithFirstExecutionRunId>,
+  { untilEnd, hasEndedEarly }: Following,
+): Promise<void> {
+  await withTemporal(options.dir, async (client, cluster) => {
+    const handle = await start(client, cluster);
+    const started = startedOf(cluster, handle);
+    if (!options.json) tellStarted(started, options);
+    if (options.wait || options.watch || (await hasEndedEarly?.(handle)))
+      return await untilEnd(handle, started, options, { client, cluster });
+    if (options.json) tellStarted(started, options);
+  });
+}
+
+interface End<Progress, Result> {
+  /** Absent when no worker answers. */
+  progress?: Progress;
+  /** Absent when the workflow failed. */
+  result?: Result;
+}
+
+/** Makes `untilEnd` for workflows with a result and the query `progress`. The exit code is 1 if the workflow failed or its result is not good. */
+export function tellEnd<Progress, Result>(kind: {
+  watch(handle: WorkflowHandle): Promise<void>;
+  describe(end: End<Progress, Result>, handle: WorkflowHandle): string | undefined | Promise<string | undefined>;
+  /** @default always */
+  isGood?(result: Result): boolean;
+}): Following['untilEnd'] {
+  return async (handle, started, { json, watch }) => {
+    if (watch) await kind.watch(handle);
+    const ended = await handle.result().then(
+      (result) => ({ result: result as Result }),
+      (error) => ({ failure: explainFailure(error) }),
+    );
+    const end = { ...ended, progress: await lastProgress<Progress>(handle) };
+    if (json) printJson({ ...started, ...end });
+    else {
+      const text = await kind.describe(end, handle);
+      if (text) print(text);
+    }
+    if ('failure' in ended) process.stderr.write(`feitian: ${describeFailure(ended.failure)}\n`);
+    if ('failure' in ended || kind.isGood?.(ended.result) === false) throw new SilentFailure();
+  };
+}

@@ -1,0 +1,79 @@
+/**
+ * Shared by all commands: results go to standard output, errors to standard error as one sentence with a hint. Exit code 0 is success, 1 failure,
+ * 2 wrong usage.
+ */
+import { FeitianError, messageOf } from '../../services/base/errors.ts';
+import { shownLines } from './shown.ts';
+
+/** Wrong usage: exit code 2. */
+export class UsageError extends Error {}
+
+/** The failure has already been printed. Only sets exit code 1. */
+export class SilentFailure extends Error {}
+
+const HINTS: Readonly<Record<string, string>> = {
+  ENOENT: 'see what is there with: feitian fs ls',
+  EEXIST: 'remove it first, or choose another name',
+  ENOTEMPTY: 'to remove everything in it: feitian fs rm -r',
+  EISDIR: 'give the path of a file',
+  ENOSPC: 'remove files, or add disks',
+  EDQUOT: 'see the limits with: feitian fs quota ls',
+  ENOTDIR: 'a part of the path is a file, not a directory',
+  ENAMETOOLONG: 'names have up to 255 bytes, paths up to 4096',
+  EBUSY: 'another client is writing to it; try again when it is closed',
+  EIO: 'see what is lost with: feitian fs fsck',
+  ENODATA: 'see what is there with: feitian fs attr ls',
+  Unavailable: 'see which processes run with: feitian status',
+  DeadlineExceeded: 'see which processes run with: feitian status',
+  Unimplemented: 'see what is there with: feitian rpc ls <address>',
+  NoNode: 'see what is there with: feitian nuwa ls',
+  NotEmpty: 'add --recursive to remove it with everything below it',
+  NodeExists: 'change it with: feitian nuwa set',
+  BadVersion: 'see its version with: feitian nuwa get --json',
+  BadPath: 'paths are /a/b',
+  Compacted: 'see what is there with: feitian nuwa ls -l; without --after, the watch starts now',
+  Unwritable: 'free space on its disk, then restart that server',
+  NotLeader: 'see who leads with: feitian nuwa status',
+  BadMembers: 'see who is in the group with: feitian nuwa members',
+};
+
+/** Wraps a verb for commander's `action`. */
+export function action<Args extends unknown[]>(run: (...args: Args) => Promise<void>): (...args: Args) => Promise<void> {
+  return async (...args) => {
+    try {
+      await run(...args);
+    } catch (error) {
+      process.exitCode = error instanceof UsageError ? 2 : 1;
+      if (!(error instanceof SilentFailure)) process.stderr.write(`feitian: ${asTyped(shownLines(describeError(error)))}\n`);
+    }
+  };
+}
+
+/** Commands in a text, as this person has to type them: somebody who uses `npx feitian` usually has no command `feitian`. */
+export function asTyped(text: string): string {
+  return process.env.npm_command === 'exec' ? text.replace(/(?<!npx )\bfeitian (?=[a-z])/g, 'npx feitian ') : text;
+}
+
+export function describeError(error: unknown): string {
+  const hint = error instanceof FeitianError ? HINTS[error.code] : undefined;
+  const message = `${messageOf(error)}${causeAtTemporal(error)}`;
+  return hint ? `${message} (${hint})` : message;
+}
+
+/** The message of a Temporal client error only says which call failed. The reason is in its cause. */
+function causeAtTemporal(error: unknown): string {
+  if (!(error instanceof Error) || error.name !== 'ServiceError' || !(error.cause instanceof Error)) return '';
+  const { details } = error.cause as { details?: string };
+  return `: ${details || error.cause.message}`;
+}
+
+export function print(text: string): void {
+  process.stdout.write(`${text}\n`);
+}
+
+export function printJson(value: unknown): void {
+  process.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
+}
+
+/** Writes progress or a remark to standard error. */
+export const say = (line: string): void => void process.stderr.write(`${asTyped(shownLines(line))}\n`);

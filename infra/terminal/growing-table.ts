@@ -1,0 +1,42 @@
+import { widthOf } from '../../services/base/columns.ts';
+import { type Column, columnOf, renderTable } from './table.ts';
+
+/** Rows that are formatted together. Columns never get narrower, so that the batches of a long list stay aligned. */
+const ROWS = 1_000;
+
+/** A table of any length, written in batches of a thousand rows. */
+export class GrowingTable {
+  readonly #columns: readonly Column[];
+  readonly #write: (text: string) => Promise<boolean>;
+  readonly #widths: number[];
+  #rows: string[][] = [];
+  #begun = false;
+
+  constructor(columns: readonly (Column | string)[], write: (text: string) => Promise<boolean>) {
+    this.#columns = columns.map(columnOf);
+    this.#write = write;
+    this.#widths = this.#columns.map(({ title }) => title.length);
+  }
+
+  /** @returns false when the reader has closed the pipe */
+  async add(row: string[]): Promise<boolean> {
+    this.#rows.push(row);
+    return this.#rows.length < ROWS || this.#flush();
+  }
+
+  async end(): Promise<boolean> {
+    return this.#rows.length === 0 || this.#flush();
+  }
+
+  #flush(): Promise<boolean> {
+    const rows = this.#rows;
+    this.#rows = [];
+    for (const row of rows) for (const [i, cell] of row.entries()) this.#widths[i] = Math.max(this.#widths[i]!, widthOf(cell));
+    // The last column is not padded.
+    const columns = this.#columns.map((column, i) => ({ ...column, widthMin: i < this.#columns.length - 1 ? this.#widths[i]! : 0 }));
+    const table = renderTable(columns, rows);
+    const text = this.#begun ? table.slice(table.indexOf('\n') + 1) : table;
+    this.#begun = true;
+    return this.#write(`${text}\n`);
+  }
+}

@@ -1,0 +1,16 @@
+import { writeOut } from '../cli/pangu/copy/standard.ts';
+
+/** Writes a JSON list entry by entry, so that a long list is never held in memory. */
+export class JsonList {
+  #count = 0;
+
+  /** @returns false when the reader has closed the pipe */
+  add(value: unknown): Promise<boolean> {
+    const text = JSON.stringify(value, null, 2).replaceAll('\n', '\n  ');
+    return writeOut(`${this.#count++ === 0 ? '[\n' : ',\n'}  ${text}`);
+  }
+
+  end(): Promise<boolean> {
+    return writeOut(this.#count === 0 ? '[]\n' : '\n]\n');
+  }
+}

@@ -1,0 +1,23 @@
+import { readFile } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
+import { decodeText } from '../../services/base/decode-text.ts';
+
+export const inputName = (source: string): string => (source === '-' ? 'standard input' : source);
+
+/** Reads a file, or standard input for `-`. */
+export async function readInput(source: string): Promise<Buffer> {
+  return await (source === '-' ? buffer(process.stdin) : readFile(source)).catch((error: NodeJS.ErrnoException) => {
+    const problem = error.code === 'ENOENT' ? 'does not exist' : `cannot be read: ${error.message}`;
+    throw new Error(`${inputName(source)} ${problem}`, { cause: error });
+  });
+}
+
+/** Reads text in any encoding that `decodeText` detects. */
+export async function readTextInput(source: string): Promise<string> {
+  const bytes = await readInput(source);
+  try {
+    return decodeText(bytes);
+  } catch (error) {
+    throw new Error(`${inputName(source)}: ${(error as Error).message}`, { cause: error });
+  }
+}

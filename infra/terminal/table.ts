@@ -1,0 +1,21 @@
+import { alignRows, type ColumnStyle } from '../../services/base/columns.ts';
+import { shownName } from './shown.ts';
+
+export interface Column extends ColumnStyle {
+  title: string;
+  /** Cells contain colour codes, so they are not escaped. Must not contain text from other users. @default false */
+  coloured?: boolean;
+}
+
+/** A column of numbers. */
+export const right = (title: string) => ({ title, align: 'right' }) as const;
+
+/** A column can be given by its title alone. */
+export const columnOf = (column: Column | string): Column => (typeof column === 'string' ? { title: column } : column);
+
+/** Formats a table with a line of titles. */
+export function renderTable(columns: readonly (Column | string)[], rows: readonly (readonly string[])[]): string {
+  const styles = columns.map(columnOf);
+  const shown = rows.map((row) => row.map((cell, i) => (styles[i]?.coloured ? cell : shownName(cell))));
+  return alignRows([styles.map(({ title }) => title), ...shown], styles).join('\n');
+}

@@ -1,0 +1,97 @@
+/**
+ * Opens an in-memory DuckDB, for one attempt or for the query service. The module is imported lazily, because loading it takes 60 ms and much memory.
+ */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { messageOf } from '../../base/errors.ts';
+import { FuxiError } from '../../fuxi/contract.ts';
+
+/** DuckDB's share of the memory of a container. The rest is for the process itself, and for records that a shuffle sorts. */
+export const MEMORY_SHARE = 0.5;
+
+export interface DatabaseOptions {
+  threads: number;
+  memoryMiB: number;
+  /** Directories that the query may read: its own input, and the files of the task. */
+  directories: string[];
+  /** Where DuckDB spills data that does not fit in memory. */
+  spillDirectory: string;
+  /** Size limit of the spill directory. @default nearly all of the free disk space */
+  spillMiB?: number;
+  /** More settings, by DuckDB's own names. */
+  settings?: Readonly<Record<string, string>>;
+}
+
+export interface Database {
+  connection: DuckDBConnection;
+  /** Opens another connection. Each has its own temporary tables. */
+  connect(): Promise<DuckDBConnection>;
+  close(): void;
+}
+
+export async function openDatabase({
+  threads,
+  memoryMiB,
+  directories,
+  spillDirectory,
+  spillMiB,
+  settings,
+}: DatabaseOptions): Promise<Database> {
+  const { DuckDBInstance } = await loadDuckDb();
+  const instance = await DuckDBInstance.create(':memory:', {
+    threads: String(threads),
+    memory_limit: `${memoryMiB}MiB`,
+    temp_directory: spillDirectory,
+    ...(spillMiB === undefined ? {} : { max_temp_directory_size: `${spillMiB}MiB` }),
+    autoinstall_known_extensions: 'false',
+    autoload_known_extensions: 'false',
+    // Sparse local files get more ranges filled in later, and DuckDB would serve stale bytes from its cache.
+    enable_external_file_cache: 'false',
+    ...settings,
+  });
+  const connection = await instance.connect();
+  await connection.run(`set allowed_directories = [${directories.map((path) => quoted(`${path}/`)).join(', ')}]`);
+  await connection.run('set enable_external_access = false');
+  await connection.run('set lock_configuration = true');
+  return {
+    connection,
+    connect: () => instance.connect(),
+    close() {
+      connection.closeSync();
+      instance.closeSync();
+    },
+  };
+}
+
+async function loadDuckDb(): Promise<typeof import('@duckdb/node-api')> {
+  try {
+    return await import('@duckdb/node-api');
+  } catch (error) {
+    const system = `${process.platform} ${process.arch}`;
+    const reason = messageOf(error).split('\n', 1)[0];
+    throw new FuxiError(
+      'ProgramNotFound',
+      `SQL needs DuckDB, the npm package @duckdb/node-api, which can't be loaded here (${system}): ${reason}`,
+      {
+        cause: error,
+      },
+    );
+  }
+}
+
+/** Quotes a SQL string literal. */
+export const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`;
+
+export const quotedName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+
+/** DuckDB's message, without advice on options that a job can't set, and without long lists. */
+export function duckDbMessage(error: unknown): string {
+  return withFewCandidates(messageOf(error))
+    .replace(/\n+(Possible (fixes|solutions?):|Try auto-detecting).*/is, '')
+    .trim();
+}
+
+/** Truncates DuckDB's list of candidate overloads, which has over 40 entries for an operator. */
+export const withFewCandidates = (message: string): string => message.replace(/(Candidate functions:(?:\n\t.*){3})(?:\n\t.*)+/, '$1\n\t…');
+
+/** Strips the SQL excerpt from the end of DuckDB's message. Used for generated statements, which the user didn't write. */
+export const withoutSql = (message: string): string => message.replace(/\n\nLINE \d+:.*/s, '').trimEnd();

@@ -1,0 +1,76 @@
+import type { DuckDBConnection } from '@duckdb/node-api';
+import type { TableColumn, TableReading } from '../contract.ts';
+import { FuxiError } from '../../fuxi/contract.ts';
+import { unlikeSamples } from '../core/unlike-samples.ts';
+import { quoted, quotedName } from './database.ts';
+import type { StoredFiles } from './store-input.ts';
+import { emptyColumn, inOneSpelling, listOf, ofPath, refuseFiles } from './stored-files.ts';
+
+const CHECKED = /^(BIGINT|DOUBLE|BOOLEAN|DATE|TIME|TIMESTAMP)$/;
+
+/** Builds a strict cast. Types were inferred from samples, so other values may not fit, and DuckDB would silently round 1.5 to an integer. */
+function checked(text: string, { name, type }: TableColumn, input: string): string {
+  const failure = (wanted: string): string => {
+    const [before, after] = unlikeSamples(`column ${name}: \0 is no ${type}`, { [name]: wanted }, input).split('\0') as [string, string];
+    return `error(${quoted(before)} || ${text} || ${quoted(after)})`;
+  };
+  const fits = type === 'BIGINT' ? ` and regexp_full_match(${text}, '-?[0-9]+')` : '';
+  // If the value is a non-integer number, suggest a numeric type.
+  const unlike =
+    type === 'BIGINT'
+      ? `case when try_cast(${text} as DOUBLE) is not null then ${failure('double')} else ${failure('mixed')} end`
+      : failure(type === 'DOUBLE' ? 'mixed' : 'text');
+  return `case when ${text} is null or (try_cast(${text} as ${type}) is not null${fits}) then cast(${text} as ${type}) else cast(${unlike} as ${type}) end`;
+}
+
+/** Creates the table from files of JSON objects. It is materialised, so a query that scans it twice parses the files once. */
+export async function fillFromJson(
+  connection: DuckDBConnection,
+  name: string,
+  { columns, sampled }: TableReading,
+  { files, lineBytes }: StoredFiles,
+  isStar: boolean,
+): Promise<void> {
+  const options = `maximum_object_size = ${Math.max(OBJECT_BYTES_DEFAULT, lineBytes + 1)}`;
+  const isChecked = ({ type, isGiven }: TableColumn): boolean => sampled === true && !isGiven && CHECKED.test(type);
+  const stored = columns.filter(({ isOfPath }) => !isOfPath);
+  const keyed = columns.some(({ key }) => key !== undefined);
+  const select = columns.map((column) => {
+    const { name: title, key = title, type } = column;
+    if (column.isOfPath) return `${ofPath(column, files)} as ${quotedName(title)}`;
+    const at = `'/${key.replaceAll('~', '~0').replaceAll('/', '~1').replaceAll("'", "''")}'`;
+    const isText = /^(varchar|text|string)$/i.test(type) || isChecked(column);
+    const value = keyed ? (isText ? `(json->>${at})` : `cast(json->${at} as ${type})`) : quotedName(title);
+    return `${isChecked(column) ? checked(value, column, name) : inOneSpelling(value, column)} as ${quotedName(title)}`;
+  });
+  const fields = stored.map((column) => `${quotedName(column.name)}: ${quoted(isChecked(column) ? 'VARCHAR' : column.type)}`);
+  const from = keyed
+    ? `read_json_objects(${listOf(files)}, ${options})`
+    : `read_json(${listOf(files)}, columns = {${fields.join(', ')}}, ${options})`;
+  const rows =
+    files.length === 0 ? `select ${columns.map(emptyColumn).join(', ')} where false` : `select ${select.join(', ')} from ${from}`;
+  await connection.run(`drop view if exists ${quotedName(name)}`);
+  await connection.run(`create temp table ${quotedName(name)} as ${rows}`).catch((error) => refuseFiles(error, files));
+  if (sampled && isStar && files.length > 0)
+    await refuseOtherKeys(connection, name, stored, `read_json_objects(${listOf(files)}, ${options})`);
+}
+
+/** Fails on a key that the samples lacked, because `select *` would silently omit it. */
+async function refuseOtherKeys(
+  connection: DuckDBConnection,
+  input: string,
+  columns: readonly TableColumn[],
+  objects: string,
+): Promise<void> {
+  const known = columns.map(({ name, key = name }) => quoted(key)).join(', ');
+  const found = await connection.runAndReadAll(
+    `select distinct key from (select unnest(json_keys(json)) as key from ${objects}) where key not in (${known})`,
+  );
+  const keys = found.getRows().map(([key]) => String(key));
+  if (keys.length === 0) return;
+  const types = Object.fromEntries(keys.map((key) => [key, 'text']));
+  throw new FuxiError('InputCorrupt', unlikeSamples(`there is a key ${JSON.stringify(keys[0])}`, types, input));
+}
+
+/** DuckDB's default limit. A higher one needs more memory. */
+const OBJECT_BYTES_DEFAULT = 16 << 20;

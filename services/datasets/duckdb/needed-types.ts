@@ -1,0 +1,130 @@
+/**
+ * Chooses column types for a query. A column whose numbers are formatted inconsistently, such as 1.1 and 1.10, is text, because parsing would change
+ * its values. If the query does arithmetic on it, it becomes numeric. The choice depends only on the query and the plan, so all instances agree.
+ */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { textNote } from '../client.ts';
+import type { TableColumn } from '../contract.ts';
+import { queryProblem } from './check-query.ts';
+import { duckDbMessage, quoted, quotedName } from './database.ts';
+import { hasNumbersInText } from './numbers-in-text.ts';
+import { regionalUses } from './regional-uses.ts';
+
+export interface TypedTable {
+  name: string;
+  columns: TableColumn[];
+  /** Set for a view over the preceding tables. A view has no `columns`. */
+  query?: string;
+}
+
+export interface QueryMisfit {
+  /** DuckDB's message. */
+  problem: string;
+  /** Names the text column that caused the error, and suggests a fix. */
+  cause?: string;
+  /** Input values that may have caused the error, if no single column did. */
+  reasons: string[];
+}
+
+/** Chooses the column types by trying the query on a one-row stub of each table. @returns the query's error, if any */
+export async function chooseTypes(
+  connection: DuckDBConnection,
+  sql: string,
+  tables: readonly TypedTable[],
+  forTask: boolean,
+): Promise<QueryMisfit | undefined> {
+  const texts = [sql, ...tables.flatMap(({ query }) => query ?? [])];
+  const words = new Set(texts.join(' ').toLowerCase().match(WORDS));
+  const isNamed = ({ name }: TableColumn): boolean => (name.toLowerCase().match(WORDS) ?? []).every((word) => words.has(word));
+  const columns = tables.flatMap((table) => table.columns);
+  const choices = columns.filter((column) => hasNumbersInText(column) && isNamed(column));
+  const bind = async (): Promise<string | undefined> => {
+    for (const { name, columns, query } of tables) {
+      const row = columns.map((column) => `${someValue(column.type)} as ${quotedName(column.name)}`).join(', ');
+      await connection.run(`create or replace temp view ${quotedName(name)} as ${query ?? `select ${row}`}`);
+    }
+    return queryProblem(connection, sql, forTask);
+  };
+  const fits = async (): Promise<boolean> => (await bind()) === undefined && (choices.length === 0 || (await converts(connection, sql)));
+
+  const doubtful = await chooseRegional(connection, texts, columns);
+  if (doubtful) {
+    await bind();
+    return { problem: usedAsBoth(doubtful), reasons: [] };
+  }
+  if (await fits()) return undefined;
+  await needTypes(choices, fits);
+  const problem = await bind();
+  if (problem === undefined) return undefined;
+  const suspects = columns.filter((column) => isNamed(column) && column.because && !column.also).slice(0, REASONS_MAX);
+  const cause = await findCause(suspects, bind);
+  const reasons = cause || !/VARCHAR/.test(problem) ? [] : suspects.map(({ name, because }) => `${name} is text because of ${because}`);
+  return { problem, ...(cause ? { cause } : {}), reasons };
+}
+
+/**
+ * Makes columns of locale-formatted numbers such as `1.234,50` numeric, unless the query uses them as text. @returns a column that the query uses
+ * both ways
+ */
+async function chooseRegional(
+  connection: DuckDBConnection,
+  texts: readonly string[],
+  columns: readonly TableColumn[],
+): Promise<TableColumn | undefined> {
+  const regional = columns.filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
+  if (regional.length === 0) return undefined;
+  const useOf = await regionalUses(connection, texts);
+  for (const column of regional)
+    if (useOf(column.name) === 'numbers') Object.assign(column, { type: column.also, written: column.alsoWritten, isNeeded: true });
+  return regional.find(({ name }) => useOf(name) === 'both');
+}
+
+const usedAsBoth = ({ name, because }: TableColumn): string =>
+  `${name} has regional numbers such as ${because}, and the query uses it both as text and as numbers. ` +
+  'For its numbers, leave out casts to text, functions of text and comparisons with text; an empty cell is null. For its text, give it the type text';
+
+/** Switches as few columns as possible to their alternative type, such that the query works. */
+async function needTypes(choices: readonly TableColumn[], fits: () => Promise<boolean>): Promise<void> {
+  const types = new Map(choices.map((column) => [column, column.type]));
+  const need = (column: TableColumn): void => void Object.assign(column, { type: column.also, isNeeded: true });
+  const leave = (column: TableColumn): void => {
+    column.type = types.get(column)!;
+    delete column.isNeeded;
+  };
+  for (const column of choices) need(column);
+  const isHelped = choices.length > 0 && (await fits());
+  for (const column of choices) {
+    leave(column);
+    if (isHelped && !(await fits())) need(column);
+  }
+}
+
+/** Finds the text column that the query treats as numbers or dates. */
+async function findCause(suspects: readonly TableColumn[], bind: () => Promise<string | undefined>): Promise<string | undefined> {
+  for (const column of suspects)
+    for (const wanted of ['DOUBLE', 'TIMESTAMP'] as const) {
+      column.type = wanted;
+      const problem = await bind();
+      column.type = 'VARCHAR';
+      await bind();
+      if (problem === undefined) return textNote(column, wanted);
+    }
+  return undefined;
+}
+
+const WORDS = /[\p{L}\p{N}_]+/gu;
+const REASONS_MAX = 10;
+
+/** DuckDB compares a text column with the number 1.1 by casting all its values. That cast shows only at run time, so this runs the query. */
+async function converts(connection: DuckDBConnection, sql: string): Promise<boolean> {
+  return connection.run(`from query(${quoted(sql)}) limit 1`).then(
+    () => true,
+    (error) => !/^Conversion Error/.test(duckDbMessage(error)),
+  );
+}
+
+/** A sample value for the stub row. A pivot's columns come from values, so checking it needs non-null ones. */
+function someValue(type: string): string {
+  if (type === 'VARCHAR') return "'x'";
+  return /^(BIGINT|HUGEINT|DOUBLE|DECIMAL)/.test(type) ? `cast(0 as ${type})` : `cast(null as ${type})`;
+}

@@ -1,0 +1,50 @@
+/** Resolves column references in a query to columns of numbers stored as text. Only the syntax tree is available, so ambiguous names are skipped. */
+import type { TableColumn } from '../contract.ts';
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+export interface NamedTable {
+  name: string;
+  columns: readonly TableColumn[];
+}
+
+/** Locale-formatted numbers are handled by regional-uses.ts. */
+export const hasNumbersInText = ({ also, alsoWritten, isNeeded }: TableColumn): boolean => also !== undefined && !alsoWritten && !isNeeded;
+
+/** @returns a function that resolves a reference such as `['a', 'price']` to its column, if that column certainly holds numbers as text */
+export function numbersInText(tree: unknown, tables: readonly NamedTable[]): (reference: readonly string[]) => TableColumn | undefined {
+  const nodes = [...nodesOf(tree)];
+  /** Columns that each name may refer to. Undefined stands for an ordinary text column. */
+  const meanings = new Map<string, (TableColumn | undefined)[]>();
+  const add = (name: string, column: TableColumn | undefined): void => {
+    const key = name.toLowerCase();
+    meanings.set(key, [...(meanings.get(key) ?? []), column]);
+  };
+  const only = (name: string): TableColumn | undefined => {
+    const [first, ...others] = meanings.get(name.toLowerCase()) ?? [];
+    return others.every((other) => other !== undefined) ? first : undefined;
+  };
+  const find = (reference: readonly string[]): TableColumn | undefined => {
+    const [name = '', qualifier] = reference.map((part) => part.toLowerCase()).reverse();
+    const named = nodes.filter((node) => 'sample' in node && String(node.alias || node.table_name).toLowerCase() === qualifier);
+    const table = named.length === 1 ? tables.find((each) => each.name === named[0]!.table_name) : undefined;
+    const column = table?.columns.find((each) => each.name.toLowerCase() === name);
+    return column ? (hasNumbersInText(column) ? column : undefined) : only(name);
+  };
+
+  const columns = tables.flatMap((table) => table.columns);
+  for (const column of columns) if (column.type === 'VARCHAR') add(column.name, hasNumbersInText(column) ? column : undefined);
+  // Subqueries come first, so an alias can propagate to the outer query.
+  for (const { class: kind, alias, column_names: names } of nodes)
+    if (kind === 'COLUMN_REF' && alias && meanings.has((names as string[]).at(-1)!.toLowerCase()))
+      add(String(alias), find(names as string[]));
+  return find;
+}
+
+/** Yields the nodes of a syntax tree, with a query's CTEs and `from` clause before its other parts. */
+function* nodesOf(value: unknown): Generator<Fields> {
+  if (typeof value !== 'object' || value === null) return;
+  const { cte_map, from_table, ...others } = value as Fields;
+  for (const part of [cte_map, from_table, ...Object.values(others)]) yield* nodesOf(part);
+  if (!Array.isArray(value)) yield value as Fields;
+}

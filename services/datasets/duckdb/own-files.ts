@@ -1,0 +1,46 @@
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { planTable, type TableFile } from '../client.ts';
+import { type TableReading, TablesError } from '../contract.ts';
+import { FuxiError } from '../../fuxi/contract.ts';
+import type { Piece } from '../files/input-files.ts';
+import { storeFiles } from './store-input.ts';
+
+const BLOCK_BYTES = 2 << 20;
+
+/** Infers the schema from this instance's own files. Needed for plans made by an older version, which have no schema. */
+export async function lookAtOwnFiles(
+  pieces: AsyncIterable<Piece>,
+  format: 'csv' | 'json',
+  named: ReadonlySet<string>,
+  directory: string,
+): Promise<{ reading: TableReading; rows: AsyncIterable<Piece>; files: string[] }> {
+  const { files } = await storeFiles(pieces, `own.${format}`, directory, { bytesIn: 0, recordsIn: 0 });
+  async function* read(path: string, start = 0, length = Number.POSITIVE_INFINITY): AsyncGenerator<Uint8Array> {
+    const end = start + length - 1;
+    const stream = createReadStream(path, { start, highWaterMark: BLOCK_BYTES, ...(Number.isFinite(end) ? { end } : {}) });
+    for await (const block of stream) yield block;
+  }
+  const found = await Promise.all(
+    files.map(async ({ path, source }): Promise<TableFile> => {
+      const { size } = await stat(path);
+      return { path: source, size, isCompressed: false, read: (start, length) => read(path, start, length) };
+    }),
+  );
+  const reading = await planTable(found, format, named).catch(explained);
+  async function* rows(): AsyncGenerator<Piece> {
+    for (const { path, source } of files) {
+      let first = true;
+      for await (const block of read(path)) {
+        yield { block, start: 0, end: block.length, path: source, first };
+        first = false;
+      }
+    }
+  }
+  return { reading, rows: rows(), files: files.map(({ source }) => source) };
+}
+
+export function explained(error: unknown): never {
+  if (error instanceof TablesError) throw new FuxiError('InputCorrupt', error.reason, { cause: error });
+  throw error;
+}

@@ -1,0 +1,103 @@
+/**
+ * A table that a task's query reads: its input or a side input. It starts as a schema only, so that the query is checked before anything is fetched.
+ * `fill` then stores the rows on the local disk, where DuckDB can scan them in parallel and repeatedly.
+ */
+import { join } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import type { CsvForm, TableColumn } from '../contract.ts';
+import { FuxiError, type SplitsFile } from '../../fuxi/contract.ts';
+import type { Piece } from '../files/input-files.ts';
+import type { InputCounts, OpenInput } from '../../fuxi/runner/parts.ts';
+import { quoted, quotedName } from './database.ts';
+import { fillFromJson } from './json-table.ts';
+import { explained, lookAtOwnFiles } from './own-files.ts';
+import { openParquet } from '../parquet/parquet-table.ts';
+import type { QueryFacts } from './query-facts.ts';
+import { storeCsv, storedName } from './store-csv.ts';
+import { storeFiles, storeLines, storePairs } from './store-input.ts';
+import { inOneSpelling } from './stored-files.ts';
+import { fromSpelling, unrounded } from './written-values.ts';
+
+export interface SourceTable {
+  name: string;
+  columns: TableColumn[];
+  fill(counts: InputCounts): Promise<void>;
+}
+
+/** @param plan has the inferred schema, unless an older version made it @returns undefined if no file has any column */
+export async function openTable(
+  connection: DuckDBConnection,
+  name: string,
+  input: Exclude<OpenInput, { kind: 'none' }>,
+  plan: SplitsFile | undefined,
+  facts: QueryFacts,
+  directory: string,
+): Promise<SourceTable | undefined> {
+  const path = join(directory, 'rows');
+  const text = (column: string): TableColumn => ({ name: column, type: 'VARCHAR' });
+  const view = (query: string) => connection.run(`create or replace temp view ${quotedName(name)} as ${query}`);
+  if (input.kind === 'shuffle')
+    return {
+      name,
+      columns: ['key', 'value'].map(text),
+      fill: async (counts) => {
+        await storePairs(input.cursor, path, counts);
+        await view(`from read_parquet(${quoted(path)})`);
+      },
+    };
+  const { pieces } = input;
+  const format = input.format.kind;
+  if (format === 'lines')
+    return {
+      name,
+      columns: [text('line')],
+      fill: async (counts) => {
+        await storeLines(pieces, path, counts);
+        await view(`select unnest(string_split(lines, chr(10))) as line from read_parquet(${quoted(path)})`);
+      },
+    };
+  if (format === 'parquet') return openParquet(connection, name, pieces, directory, plan?.table?.columns ?? []);
+  if (format !== 'csv' && format !== 'json') throw new FuxiError('InvalidJob', `SQL does not read the format ${format}`);
+  const known = plan?.table;
+  const { reading, rows, files } = known
+    ? {
+        reading: { ...known, columns: known.columns.map((column) => ({ ...column })) },
+        rows: pieces,
+        files: plan.files,
+      }
+    : await lookAtOwnFiles(pieces, format, facts.columns, directory);
+  if (reading.columns.length === 0) {
+    if (plan?.instances.length !== 1) return undefined;
+    // Empty input, such as a day without data: use an empty table with the columns that the query references.
+    reading.columns = [...facts.columns, 'column0'].map((column) => ({ name: column, type: 'VARCHAR', also: 'DOUBLE' }));
+  }
+  const places = new Map(files.map((file, i) => [file, i]));
+  const formOf = (file: string): CsvForm | undefined => reading.forms?.[reading.formOf?.[places.get(file) ?? 0] ?? 0];
+  const fill = async (counts: InputCounts): Promise<void> => {
+    const decoded = inUtf8(rows, (file) => formOf(file)?.encoding ?? reading.encoding);
+    if (format === 'csv') {
+      await storeCsv(decoded, reading.columns, formOf, path, counts, name).catch(explained);
+      await view(`select ${reading.columns.map(storedColumn).join(', ')} from read_parquet(${quoted(path)})`);
+    } else await fillFromJson(connection, name, reading, await storeFiles(decoded, format, directory, counts), facts.isStar);
+  };
+  return { name, columns: reading.columns, fill };
+}
+
+/** An empty cell is null. */
+function storedColumn(column: TableColumn, place: number): string {
+  const text = `nullif(${storedName(place)}, '')`;
+  const value = column.written ? fromSpelling(text, column, column.written) : inOneSpelling(unrounded(text, column), column);
+  return `cast(${value} as ${column.type}) as ${quotedName(column.name)}`;
+}
+
+async function* inUtf8(pieces: AsyncIterable<Piece>, encodingOf: (path: string) => string | undefined): AsyncGenerator<Piece> {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  for await (const piece of pieces) {
+    if (piece.first) {
+      const encoding = encodingOf(piece.path);
+      decoder = encoding === undefined ? undefined : new TextDecoder(encoding);
+    }
+    const block = decoder && Buffer.from(decoder.decode(piece.block.subarray(piece.start, piece.end), { stream: true }));
+    yield block ? { ...piece, block, start: 0, end: block.length } : piece;
+  }
+}

@@ -1,0 +1,121 @@
+import { CsvRows, holdsOf, kindsOf, notUtf8, pathValue, ROW_BYTES_MAX, rowProblem } from '../client.ts';
+import { type CsvForm, type TableColumn, TablesError } from '../contract.ts';
+import { FuxiError } from '../../fuxi/contract.ts';
+import { NO_BYTES } from '../core/memory.ts';
+import { unlikeSamples } from '../core/unlike-samples.ts';
+import type { Piece } from '../files/input-files.ts';
+import type { InputCounts } from '../../fuxi/runner/parts.ts';
+import { TextTable } from './text-table.ts';
+
+/** Numeric types, which can be widened to double if a number does not fit. */
+const NUMBERS = /^(BIGINT|DECIMAL|DOUBLE)/;
+/** The dialect assumed for an empty file. */
+const BLANK: CsvForm = { delimiter: '', skip: 0, header: false, columns: [0] };
+/** Values are truncated to this length in messages. */
+const VALUE_LENGTH_MAX = 60;
+
+/** A column's name in the stored table, where all columns are text. */
+export const storedName = (place: number): string => `c${place}`;
+
+/** Parses CSV files as planned and writes them to a local table that DuckDB reads. */
+export async function storeCsv(
+  pieces: AsyncIterable<Piece>,
+  columns: readonly TableColumn[],
+  formOf: (path: string) => CsvForm | undefined,
+  path: string,
+  counts: InputCounts,
+  input: string,
+): Promise<void> {
+  const unlike: Unlike = { types: {} };
+  const table = new TextTable(
+    path,
+    columns.map((_, i) => storedName(i)),
+  );
+  const holds = columns.map(({ type, isNeeded, written }) => (written ? undefined : holdsOf(type, isNeeded === true)));
+  let file: CsvFile | undefined;
+  for await (const { block, start, end, first, path: source } of pieces) {
+    if (first) {
+      file?.end();
+      file = new CsvFile(source, formOf(source) ?? BLANK, columns, holds, table, counts, unlike);
+    }
+    file!.push(block, start, end);
+    counts.bytesIn += end - start;
+  }
+  file?.end();
+  table.close();
+  if (unlike.first !== undefined) throw new FuxiError('InputCorrupt', unlikeSamples(unlike.first, unlike.types, input));
+}
+
+/** Columns with a value that doesn't fit the type inferred from samples. All are collected, because the job must be run again. */
+interface Unlike {
+  first?: string;
+  types: Record<string, string>;
+}
+
+type Holds = ((kinds: number) => boolean) | undefined;
+
+class CsvFile {
+  readonly #path: string;
+  readonly #rows: CsvRows;
+  readonly #width: number;
+  /** Table columns that this file lacks: the index, and the constant to fill in. */
+  readonly #missing: (readonly [columnIndex: number, value: Uint8Array])[];
+  #skip: number;
+
+  constructor(
+    path: string,
+    form: CsvForm,
+    columns: readonly TableColumn[],
+    holds: readonly Holds[],
+    table: TextTable,
+    counts: InputCounts,
+    unlike: Unlike,
+  ) {
+    const { skip, header, columns: places } = form;
+    this.#path = path;
+    this.#width = places.length;
+    this.#skip = skip;
+    const fixedValue = ({ name, isOfPath }: TableColumn): Uint8Array => (isOfPath ? Buffer.from(pathValue(path, name) ?? '') : NO_BYTES);
+    this.#missing = columns.flatMap((column, i) => (places.includes(i) ? [] : [[i, fixedValue(column)] as const]));
+    this.#rows = new CsvRows(form, (bytes) => {
+      const { cells, row } = this.#rows;
+      if (row === 1 && header) return;
+      const problem = rowProblem(cells, this.#width);
+      if (problem) throw new TablesError('InputCorrupt', `${path}, row ${row}: ${problem}`);
+      for (let i = 0; i < places.length; i++) {
+        const place = places[i]!;
+        const isEscaped = cells.escaped[i] !== 0;
+        const from = isEscaped ? cells.unescaped(bytes, i) : bytes;
+        const [start, end] = isEscaped ? [0, cells.textEnd] : [cells.starts[i]!, cells.ends[i]!];
+        const fits = holds[place];
+        if (fits && start < end && !fits(kindsOf(from, start, end)))
+          note(unlike, `${path}, row ${row}`, columns[place]!, from.subarray(start, end));
+        if (!table.add(place, from, start, end)) throw notUtf8(`${path}, row ${row},`);
+      }
+      for (const [place, value] of this.#missing) table.add(place, value, 0, value.length);
+      table.endRow();
+      counts.recordsIn++;
+    });
+  }
+
+  push(block: Uint8Array, start: number, end: number): void {
+    const above = Math.min(this.#skip, end - start);
+    this.#skip -= above;
+    if (this.#rows.push(block, start + above, end)) return;
+    throw new TablesError(
+      'InputCorrupt',
+      `${this.#path}, row ${this.#rows.row + 1}: it is longer than ${ROW_BYTES_MAX >> 20} MiB; perhaps a quote is never closed`,
+    );
+  }
+
+  end(): void {
+    this.#rows.push(NO_BYTES, 0, 0, true);
+  }
+}
+
+function note(unlike: Unlike, where: string, { name, type, isMixed }: TableColumn, value: Uint8Array): void {
+  unlike.first ??= `${where}, column ${name}: ${JSON.stringify(String(Buffer.from(value.subarray(0, VALUE_LENGTH_MAX))))} is no ${type}`;
+  const isNumber = NUMBERS.test(type) && holdsOf('DOUBLE', true)!(kindsOf(value, 0, value.length));
+  const text = isMixed ? 'mixed' : 'text';
+  if (unlike.types[name] !== text) unlike.types[name] = isNumber ? 'double' : text;
+}

@@ -1,0 +1,117 @@
+/** Writes an instance's input to the local disk, where DuckDB can scan it in parallel and repeatedly. */
+import { isUtf8 } from 'node:buffer';
+import { closeSync, openSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { textOfBytes } from '../client.ts';
+import { countNewlines } from '../core/bytes.ts';
+import type { Cursor } from '../core/cursor.ts';
+import { NO_BYTES } from '../core/memory.ts';
+import type { Piece } from '../files/input-files.ts';
+import type { InputCounts } from '../../fuxi/runner/parts.ts';
+import { TextTable } from './text-table.ts';
+
+/** Yield to the event loop this often, so that progress gets reported. */
+const ROWS_PER_TURN = 1 << 16;
+const NEWLINE = 0x0a;
+const RETURN = 0x0d;
+/** About how many bytes of lines are stored as one value. */
+const LINES_BYTES = 1 << 16;
+
+type Pieces = AsyncIterable<Piece>;
+
+/**
+ * Stores a table with the column `lines`, with many lines per value, since DuckDB splits them five times as fast as JavaScript. As for other
+ * programs, a line ends with `\n` or `\r\n`, which is optional at the end of a file.
+ */
+export async function storeLines(pieces: Pieces, path: string, counts: InputCounts): Promise<void> {
+  const table = new TextTable(path, ['lines']);
+  /** The beginning of a line that the next piece continues. */
+  let rest: Uint8Array[] = [];
+  const add = (end: Uint8Array): void => {
+    const joined = rest.length === 0 ? end : Buffer.concat([...rest, end]);
+    rest = [];
+    const text = isUtf8(joined) ? joined : Buffer.from(textOfBytes(joined));
+    const lines = text.includes(RETURN) ? withoutReturns(text) : text;
+    counts.recordsIn += countNewlines(lines, 0, lines.length) + 1;
+    table.add(0, lines, 0, lines.length);
+    table.endRow();
+  };
+  for await (const { block, start, end, first } of pieces) {
+    if (first && rest.length > 0) add(NO_BYTES);
+    counts.bytesIn += end - start;
+    for (let at = start; at < end; ) {
+      const last = block.subarray(at, Math.min(end, at + LINES_BYTES)).lastIndexOf(NEWLINE);
+      const newline = last < 0 ? block.subarray(at, end).indexOf(NEWLINE) : last;
+      if (newline < 0) {
+        rest.push(block.subarray(at, end));
+        break;
+      }
+      add(block.subarray(at, at + newline));
+      at += newline + 1;
+    }
+  }
+  if (rest.length > 0) add(NO_BYTES);
+  table.close();
+}
+
+const withoutReturns = (lines: Uint8Array): Uint8Array =>
+  Buffer.from(
+    Buffer.from(lines)
+      .toString('latin1')
+      .replace(/\r(?=\n|$)/g, ''),
+    'latin1',
+  );
+
+/** Stores a table with the columns `key` and `value`. */
+export async function storePairs(cursor: Cursor, path: string, counts: InputCounts): Promise<void> {
+  const table = new TextTable(path, ['key', 'value']);
+  while (cursor.next()) {
+    table.add(0, cursor.key, cursor.keyStart, cursor.keyEnd);
+    table.add(1, cursor.value, cursor.valueStart, cursor.valueEnd);
+    table.endRow();
+    if (counts.recordsIn++ % ROWS_PER_TURN === 0) await nextTurn();
+    counts.bytesIn += cursor.keyEnd - cursor.keyStart + cursor.valueEnd - cursor.valueStart;
+  }
+  table.close();
+}
+
+export interface StoredFile {
+  path: string;
+  /** The path of the file in Pangu. */
+  source: string;
+}
+
+export interface StoredFiles {
+  files: StoredFile[];
+  /** Upper bound on the longest line, which matters if it spans blocks. */
+  lineBytes: number;
+}
+
+/** Stores the files unchanged. A JSON file may be a split of a larger file. */
+export async function storeFiles(pieces: Pieces, format: string, directory: string, counts: InputCounts): Promise<StoredFiles> {
+  const files: StoredFile[] = [];
+  let fd: number | undefined;
+  let [line, lineBytes] = [0, 0];
+  try {
+    for await (const { block, start, end, first, path: source } of pieces) {
+      const bytes = block.subarray(start, end);
+      if (first) {
+        if (fd !== undefined) closeSync(fd);
+        const path = join(directory, `${files.length}.${format}`);
+        files.push({ path, source });
+        fd = openSync(path, 'wx', 0o600);
+        line = 0;
+      }
+      for (let done = 0; done < bytes.length; ) done += writeSync(fd!, bytes, done);
+      const last = bytes.lastIndexOf(NEWLINE);
+      lineBytes = Math.max(lineBytes, line + bytes.length);
+      line = last < 0 ? line + bytes.length : bytes.length - last;
+      counts.bytesIn += end - start;
+      if (format === 'json') counts.recordsIn += countNewlines(bytes, 0, bytes.length);
+    }
+  } finally {
+    if (fd !== undefined) closeSync(fd);
+  }
+  return { files, lineBytes };
+}

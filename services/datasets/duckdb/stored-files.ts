@@ -1,0 +1,51 @@
+/** SQL fragments for reading files on the local disk with DuckDB. */
+import { pathValue } from '../client.ts';
+import type { TableColumn } from '../contract.ts';
+import { FuxiError } from '../../fuxi/contract.ts';
+import { duckDbMessage, quoted, quotedName, withoutSql } from './database.ts';
+import type { StoredFile } from './store-input.ts';
+
+/** SQL for an all-null column, in place of one that the files lack. */
+export const emptyColumn = ({ name, type }: TableColumn): string => `cast(null as ${type}) as ${quotedName(name)}`;
+
+/** Normalises `12.0` to `12` in a text column of mixed numbers. @param value a SQL expression */
+export const inOneSpelling = (value: string, { type, isMixed }: TableColumn): string =>
+  isMixed && type === 'VARCHAR' ? `regexp_replace(${value}, '^(-?(0|[1-9][0-9]*))\\.0+$', '\\1')` : value;
+
+/** Groups files that DuckDB can read together. Reading integers together with doubles would convert all to doubles and corrupt long ids. */
+export function inGroups<File>(files: readonly File[], kindOf: (file: File) => string): File[][] {
+  const groups = new Map<string, File[]>();
+  for (const file of files) {
+    const kind = kindOf(file);
+    if (!groups.has(kind)) groups.set(kind, []);
+    groups.get(kind)!.push(file);
+  }
+  return [...groups.values()];
+}
+
+export const listOf = (files: readonly StoredFile[]): string => `[${files.map(({ path }) => quoted(path)).join(', ')}]`;
+
+/** SQL for a per-file constant. @param values in the order of `listOf` */
+export const byFile = (values: readonly (string | number | null)[]): string =>
+  `[${values.map((value) => (typeof value === 'string' ? quoted(value) : value)).join(', ')}][file_index::bigint + 1]`;
+
+/** SQL for a column whose value comes from the file's path. */
+export const ofPath = ({ name, type }: TableColumn, files: readonly StoredFile[]): string =>
+  `cast(${byFile(files.map(({ source }) => pathValue(source, name)))} as ${type})`;
+
+/** Rethrows DuckDB's error with the file's original path instead of the local one. */
+export function refuseFiles(error: unknown, files: readonly StoredFile[]): never {
+  const message = withoutSql(duckDbMessage(error));
+  if (message.startsWith('Out of Memory')) throw outOfMemory(message, error);
+  const named = files.find(({ path }) => message.includes(path));
+  const [first] = files;
+  const where = named?.source ?? (files.length === 1 ? first!.source : `one of ${files.length} files, such as ${first!.source}`);
+  throw new FuxiError('InputCorrupt', `${where}: ${named ? message.replaceAll(named.path, named.source) : message}`, { cause: error });
+}
+
+export const outOfMemory = (message: string, cause: unknown): FuxiError =>
+  new FuxiError(
+    'ProgramFailed',
+    `${message}\nGive it more: "resources.memoryMiB" of the task, or "memoryMiB" in the document of an odpsQuery. Half of that is for DuckDB`,
+    { cause },
+  );

@@ -1,0 +1,265 @@
+/**
+ * Reads the ranges of one instance in order, block by block, and returns the part of each range that belongs to it (see services/datasets/core/records.ts).
+ *
+ * Read-ahead hides Pangu's latency in two ways. Within a range, two blocks are requested at a time. While a range is processed, the first blocks of the next
+ * ranges are already requested, which matters most for instances with a thousand small files.
+ */
+import { FeitianError, messageOf } from '../../base/errors.ts';
+import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
+import { FuxiError, type InputFormat, type Splits } from '../../fuxi/contract.ts';
+import { type Compression, PACKING_BYTES, type Packing, packingOf } from '../core/compression.ts';
+import { formatFacts } from '../core/formats.ts';
+import { NO_BYTES } from '../core/memory.ts';
+import { isObject } from '../core/object-path.ts';
+import { type RangeTrimmer, trimFixed, trimLines } from '../core/records.ts';
+import { isShared } from '../core/shared-path.ts';
+import { textStart } from '../core/text-start.ts';
+import type { ObjectFile, ObjectFiles } from './object-files.ts';
+import type { SharedFile } from './shared-file.ts';
+import { SharedFiles } from './shared-files.ts';
+import { inputFailure } from '../../fuxi/runner/failures.ts';
+import { fromUtf16 } from './from-utf16.ts';
+import { type PlannedFiles, readSplits } from './read-splits.ts';
+import { refusePacked, textPieces } from './text-pieces.ts';
+
+/** Large enough that the cost per request does not matter, small enough for a container's memory. */
+const BLOCK_BYTES = 2 << 20;
+/**
+ * Bytes that are requested beyond the end of a range, to complete its last line. This is nearly always enough, and at the end of a file it saves a request.
+ * For longer lines it doubles, up to a block.
+ */
+const BEYOND_BYTES = 64 << 10;
+const RANGES_AHEAD = 12;
+const RANGES_AHEAD_BYTES = 8 << 20;
+
+export interface Piece {
+  block: Uint8Array;
+  start: number;
+  end: number;
+  /** The path of the file, as the job names it. */
+  path: string;
+  /** Set for the first piece of a range. No record continues from the piece before it. */
+  first: boolean;
+}
+
+interface OpenRange {
+  path: string;
+  file: PanguFile | SharedFile | ObjectFile;
+  trimmer: RangeTrimmer;
+  /** Pending reads, oldest first. */
+  reads: { asked: number; bytes: Promise<Buffer> }[];
+  position: number;
+  /** How much to request when only the end of the last line is missing. */
+  beyondBytes: number;
+  /** How a file is compressed that is read as text. */
+  packing: Promise<TextPacking | undefined>;
+}
+
+/** A table in UTF-16 is like a packed one: it is read from its beginning, and converted. */
+type TextPacking = Packing | { kind: 'utf-16' };
+
+/** Where files are that every node reaches through the cluster. */
+export interface Storage {
+  readonly pangu: PanguClient;
+  /** Loads what it needs only for jobs that read objects. */
+  objects(): Promise<ObjectFiles>;
+}
+
+const isInPangu = (path: string): boolean => !isShared(path) && !isObject(path);
+
+export class FileInput {
+  readonly #pangu: PanguClient;
+  readonly #shared: SharedFiles;
+  readonly #objects: Storage['objects'];
+  readonly #format: InputFormat;
+  #splits: { path: string; file: PlannedFiles } | undefined;
+  /** Files with fixed-length records whose size was already checked. */
+  readonly #checked = new Set<string>();
+  /** How files are packed of which an instance has a part, but not the beginning. */
+  readonly #packings = new Map<string, Promise<TextPacking | undefined>>();
+
+  constructor({ pangu, objects }: Storage, sharedDirectories: readonly string[], format: InputFormat) {
+    this.#pangu = pangu;
+    this.#objects = objects;
+    this.#shared = new SharedFiles(sharedDirectories);
+    this.#format = format;
+  }
+
+  async *pieces(splits: Splits, instance: number): AsyncGenerator<Piece> {
+    const planned: PlannedFiles = typeof splits === 'string' ? await this.#readSplits(splits) : splits;
+    const { files, versions, instances, leftOut = [] } = planned;
+    const ranges = instances[instance];
+    if (!ranges) throw new FuxiError('InputNotFound', `the list of splits has no instance ${instance}`);
+    // One log is enough.
+    if (instance === 0) for (const told of leftOut) process.stderr.write(`feitian: ${told}\n`);
+    const opening: Promise<OpenRange>[] = [];
+    let next = 0;
+    let bytesAhead = 0;
+    const lookAhead = (): void => {
+      while (next < ranges.length && opening.length < RANGES_AHEAD && (opening.length === 0 || bytesAhead < RANGES_AHEAD_BYTES)) {
+        const [file, offset, length] = ranges[next++]!;
+        bytesAhead += Math.min(length, BLOCK_BYTES);
+        const open = this.#open(files[file]!, versions?.[file], offset, length);
+        open.catch(() => {});
+        opening.push(open);
+      }
+    };
+    try {
+      for (let i = 0; i < ranges.length; i++) {
+        lookAhead();
+        const range = await opening.shift()!;
+        bytesAhead -= Math.min(ranges[i]![2], BLOCK_BYTES);
+        lookAhead();
+        const [, offset, length] = ranges[i]!;
+        try {
+          if (length === 0 && this.#format.kind === 'file') yield { block: NO_BYTES, start: 0, end: 0, path: range.path, first: true };
+          yield* formatFacts(this.#format).text ? this.#readText(range, offset) : this.#read(range);
+        } finally {
+          await close(range);
+        }
+      }
+    } finally {
+      for (const open of opening) void open.then(close).catch(() => {});
+    }
+  }
+
+  async #readSplits(path: string): Promise<PlannedFiles> {
+    if (this.#splits?.path !== path) this.#splits = { path, file: await readSplits(this.#pangu, path) };
+    return this.#splits.file;
+  }
+
+  async #open(path: string, version = '', offset: number, length: number): Promise<OpenRange> {
+    try {
+      const recordBytes = this.#format.kind === 'fixed' ? this.#format.bytes : 1;
+      const trimmer = formatFacts(this.#format).cut === 'lines' ? trimLines(offset, length) : trimFixed(offset, length, recordBytes);
+      if (recordBytes > 1 && isInPangu(path)) await this.#checkLength(path, recordBytes);
+      const range: OpenRange = {
+        path,
+        file: await this.#openFile(path, version),
+        trimmer,
+        reads: [],
+        position: trimmer.position,
+        beyondBytes: BEYOND_BYTES,
+        packing: Promise.resolve(undefined),
+      };
+      if (!trimmer.done) ask(range);
+      if (formatFacts(this.#format).text) range.packing = this.#packingOf(range, offset);
+      range.packing.catch(() => {});
+      return range;
+    } catch (error) {
+      throw inputFailure(error, path);
+    }
+  }
+
+  async #openFile(path: string, version: string): Promise<OpenRange['file']> {
+    if (isObject(path)) return (await this.#objects()).open(path, version);
+    return isShared(path)
+      ? await this.#shared.open(path, version)
+      : await this.#pangu.open(path, 'r', version === '' ? {} : { id: version });
+  }
+
+  async #checkLength(path: string, recordBytes: number): Promise<void> {
+    if (this.#checked.has(path)) return;
+    const { size } = await this.#pangu.stat(path);
+    if (size % recordBytes !== 0)
+      throw new FuxiError('InputCorrupt', `${path} has ${size} bytes, which is not a multiple of the record length ${recordBytes}`);
+    this.#checked.add(path);
+  }
+
+  /** The first bytes are in what was already requested, unless the range begins later. */
+  #packingOf({ path, file, reads }: OpenRange, offset: number): Promise<TextPacking | undefined> {
+    const look = async (reading: Promise<Uint8Array>): Promise<TextPacking | undefined> => {
+      const start = await reading;
+      return packingOf(path, start) ?? (this.#isTable && textStart(start).kind === 'utf-16' ? { kind: 'utf-16' } : undefined);
+    };
+    if (offset === 0) return look(reads[0]?.bytes ?? Promise.resolve(NO_BYTES));
+    const packing = this.#packings.get(path) ?? look(file.read(0, PACKING_BYTES));
+    this.#packings.set(path, packing);
+    return packing;
+  }
+
+  async *#readText(range: OpenRange, offset: number): AsyncGenerator<Piece> {
+    const { path } = range;
+    const packing = await range.packing.catch((error) => {
+      throw inputFailure(error, path);
+    });
+    if (packing?.kind === 'other') refusePacked(path, packing);
+    if (offset === 0) yield* textPieces(packing ? this.#unpack(range, packing.kind) : this.#read(range), this.#format.kind === 'lines');
+    // A packed file can only be read from its beginning, so the instance that has the beginning reads all of it.
+    else if (!packing) yield* this.#read(range);
+  }
+
+  get #isTable(): boolean {
+    return this.#format.kind === 'csv' || this.#format.kind === 'json';
+  }
+
+  async *#unpack(range: OpenRange, packing: Compression | 'utf-16'): AsyncGenerator<Piece> {
+    const { decompress } = await import('./decompress.ts');
+    const { path } = range;
+    let first = true;
+    try {
+      const unpacked = packing === 'utf-16' ? this.#blocks(range) : decompress(this.#blocks(range), packing);
+      for await (const bytes of this.#isTable ? fromUtf16(unpacked) : unpacked) {
+        if (bytes.length === 0) continue;
+        const block = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length); // see services/datasets/core/memory.ts
+        yield { block, start: 0, end: block.length, path, first };
+        first = false;
+      }
+    } catch (error) {
+      if (error instanceof FeitianError) throw inputFailure(error, path);
+      const why = `it begins as a file that is ${packing === 'utf-16' ? 'in UTF-16' : `packed with ${packing}`}, but then: ${messageOf(error)}`;
+      throw new FuxiError('InputCorrupt', `${path} is damaged: ${why}`, { cause: error });
+    }
+  }
+
+  async *#read(range: OpenRange): AsyncGenerator<Piece> {
+    const { trimmer, path } = range;
+    if (trimmer.done) return;
+    let first = true;
+    for await (const block of this.#blocks(range)) {
+      const { start, end } = trimmer.feed(block);
+      if (start < end) {
+        yield { block, start, end, path, first };
+        first = false;
+      }
+      if (trimmer.done) return;
+    }
+  }
+
+  /** Reads from the beginning of the range to the end of the file. */
+  async *#blocks(range: OpenRange): AsyncGenerator<Buffer> {
+    const { trimmer, reads, path } = range;
+    for (;;) {
+      while (reads.length === 0 || (reads.length < 2 && range.position < trimmer.certainEnd)) ask(range);
+      const { asked, bytes } = reads.shift()!;
+      let block: Buffer;
+      try {
+        block = await bytes;
+      } catch (error) {
+        throw inputFailure(error, path);
+      }
+      if (reads.length === 0 && range.position < trimmer.certainEnd && block.length === asked) ask(range);
+      yield block;
+      if (block.length < asked) return;
+    }
+  }
+}
+
+function ask(range: OpenRange): void {
+  const certain = range.trimmer.certainEnd - range.position;
+  const asked = certain > 0 ? Math.min(BLOCK_BYTES, certain + BEYOND_BYTES) : range.beyondBytes;
+  if (certain <= 0) range.beyondBytes = Math.min(BLOCK_BYTES, 2 * range.beyondBytes);
+  const bytes = range.file.read(range.position, asked);
+  bytes.catch(() => {});
+  range.reads.push({ asked, bytes });
+  range.position += asked;
+}
+
+async function close({ file, reads, path }: OpenRange): Promise<void> {
+  await Promise.allSettled(reads.map(({ bytes }) => bytes));
+  try {
+    await file.close();
+  } catch (error) {
+    throw new FuxiError('StorageFailed', `could not close ${path}: ${messageOf(error)}`, { cause: error });
+  }
+}

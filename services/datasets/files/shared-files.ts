@@ -1,0 +1,191 @@
+/**
+ * Files in directories that all nodes see, such as a network mount. Jobs may use only the directories that the operator allows, and no symbolic link
+ * may lead out of them. Paths have the form used in job documents, `file:///data/a.txt`.
+ *
+ * Other programs can change these files at any time. So a plan records each file's version, and a reader fails if the version differs.
+ */
+import { constants, type Dirent } from 'node:fs';
+import { type FileHandle, mkdir, open, readdir, realpath, rm, rmdir, stat } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { Readable } from 'node:stream';
+import { inParallel } from '../../base/in-parallel.ts';
+import { type GlobEntry, glob } from '../../pangu/client.ts';
+import { PanguError } from '../../pangu/contract.ts';
+import { FuxiError } from '../../fuxi/contract.ts';
+import { bytesOfName, textOfName } from '../core/file-names.ts';
+import { pathOnNode, sharedPath } from '../core/shared-path.ts';
+import type { FoundFile, SharedStore } from '../files-contract.ts';
+import { explained, foundFile, SharedFile } from './shared-file.ts';
+
+const STATS_AT_ONCE = 32;
+const STREAM_BYTES = 1 << 20;
+/** Staging directory below the destination of a copy, with a subdirectory of incomplete files for each job. It is hidden from other jobs. */
+const PARTS = '.feitian-copy';
+/** Staging files left by a terminated job are removed after this time. */
+const PARTS_KEPT_MS = 7 * 86_400_000;
+/** O_NONBLOCK because opening a FIFO would block; O_NOFOLLOW because a symlink may have replaced the file. */
+const READ = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
+
+export class SharedFiles implements SharedStore {
+  readonly #allowed: readonly string[];
+
+  /** @param directories absolute paths */
+  constructor(directories: readonly string[]) {
+    this.#allowed = directories.map((directory) => resolve(directory));
+  }
+
+  async stat(path: string): Promise<FoundFile> {
+    try {
+      const real = await this.#realPath(pathOnNode(path));
+      const found = await stat(real);
+      if (!found.isFile() && !found.isDirectory()) throw new PanguError('EINVAL', `${path} is not a regular file`);
+      return foundFile(path, found);
+    } catch (error) {
+      throw explained(error, path);
+    }
+  }
+
+  async glob(pattern: string): Promise<FoundFile[]> {
+    const source = {
+      cluster: '',
+      stat: async (path: string): Promise<GlobEntry> => ({ path, type: (await this.stat(sharedPath(path))).type }),
+      readdir: (path: string) => this.#readdir(path),
+    };
+    const paths = (await glob(source, pathOnNode(pattern))).map(({ path }) => sharedPath(path));
+    const found: (FoundFile | undefined)[] = [];
+    await inParallel(
+      paths.entries(),
+      STATS_AT_ONCE,
+      () => true,
+      async ([i, path]) => {
+        found[i] = await this.stat(path).catch((error: PanguError) => {
+          if (error.code === 'ENOENT') return undefined; // removed since it was listed
+          throw error;
+        });
+      },
+    );
+    return found.filter((file) => file !== undefined);
+  }
+
+  /** @param version the version recorded in the plan */
+  async open(path: string, version: string): Promise<SharedFile> {
+    let handle: FileHandle | undefined;
+    try {
+      handle = await open(await this.#realPath(pathOnNode(path)), READ);
+      const file = new SharedFile(path, handle, version);
+      await file.check();
+      return file;
+    } catch (error) {
+      await handle?.close();
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw explained(error, path);
+      const why = 'it was removed after the job had found it, or this node does not see its directory';
+      throw new FuxiError('InputNotFound', `${path} is not there: ${why}`, { cause: error });
+    }
+  }
+
+  createReadStream(path: string, version: string): Readable {
+    const blocks = async function* (this: SharedFiles): AsyncGenerator<Uint8Array> {
+      const file = await this.open(path, version);
+      try {
+        for (let position = 0; ; position += STREAM_BYTES) {
+          const block = await file.read(position, STREAM_BYTES);
+          if (block.length > 0) yield block;
+          if (block.length < STREAM_BYTES) return;
+        }
+      } finally {
+        await file.close();
+      }
+    };
+    return Readable.from(blocks.call(this), { objectMode: false });
+  }
+
+  /** The path on this node, with symlinks resolved. */
+  async realPath(path: string): Promise<Buffer> {
+    try {
+      return await this.#realPath(pathOnNode(path));
+    } catch (error) {
+      throw explained(error, path);
+    }
+  }
+
+  /** Creates a directory and its parents. @returns its path with symlinks resolved */
+  async makeDirectory(path: string): Promise<Buffer> {
+    try {
+      await this.#makeDirectory(pathOnNode(path));
+    } catch (error) {
+      throw explained(error, path);
+    }
+    return this.realPath(path);
+  }
+
+  /** Creates one level at a time, because each level may be a symlink. */
+  async #makeDirectory(path: string): Promise<void> {
+    try {
+      await this.#realPath(path);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || this.#allowed.includes(path)) throw error;
+      await this.#makeDirectory(dirname(path));
+      await mkdir(bytesOf(path), { recursive: true });
+    }
+  }
+
+  async beginCopies(directory: string, runId: string): Promise<void> {
+    const parts = await this.makeDirectory(`${directory}/${PARTS}`);
+    await this.makeDirectory(partsOf(directory, runId));
+    for (const run of await readdir(parts)) {
+      const left = `${parts}/${run}`;
+      const { mtimeMs } = await stat(left);
+      if (run !== runId && mtimeMs < Date.now() - PARTS_KEPT_MS) await rm(left, { recursive: true, force: true });
+    }
+  }
+
+  async endCopies(directory: string, runId: string): Promise<void> {
+    const parts = String(await this.#realPath(`${pathOnNode(directory)}/${PARTS}`));
+    await rm(`${parts}/${runId}`, { recursive: true, force: true });
+    await rmdir(parts).catch(() => {}); // another job may use it
+  }
+
+  async *#readdir(path: string): AsyncGenerator<GlobEntry> {
+    const shared = sharedPath(path);
+    let entries: Dirent<Buffer>[];
+    try {
+      entries = await readdir(await this.#realPath(path), { withFileTypes: true, encoding: 'buffer' });
+    } catch (error) {
+      throw explained(error, shared);
+    }
+    for (const entry of entries) {
+      if (textOfName(entry.name) === PARTS) continue;
+      const below = `${path === '/' ? '' : path}/${textOfName(entry.name)}`;
+      if (entry.isFile()) yield { path: below, type: 'file' };
+      if (entry.isDirectory()) yield { path: below, type: 'directory' };
+      if (!entry.isSymbolicLink()) continue;
+      // Dangling symlinks are skipped.
+      const target = await stat(bytesOf(below)).catch(() => undefined);
+      if (target?.isFile()) yield { path: below, type: 'file' };
+      if (target?.isDirectory()) yield { path: below, type: 'link' };
+    }
+  }
+
+  /** Resolves symlinks. Errors: EINVAL if the path is outside the allowed directories. */
+  async #realPath(path: string): Promise<Buffer> {
+    if (!this.#allowed.some((directory) => isWithin(path, directory))) {
+      const allowed =
+        this.#allowed.length > 0
+          ? `jobs may use file:/// paths only below ${this.#allowed.join(', ')}`
+          : 'no directory is allowed for file:/// paths';
+      throw new PanguError('EINVAL', `${allowed}; allow one with "feitian up --shared-directory" or FEITIAN_SHARED_DIRECTORIES`);
+    }
+    const real = await realpath(bytesOf(path), { encoding: 'buffer' });
+    const directories = await Promise.all(this.#allowed.map((directory) => realpath(directory).catch(() => directory)));
+    if (directories.some((directory) => isWithin(textOfName(real), directory))) return real;
+    throw new PanguError('EINVAL', `${sharedPath(path)} is a link that leads out of the directories that jobs may use`);
+  }
+}
+
+/** The job's private staging directory. */
+export const partsOf = (directory: string, runId: string): string => `${directory}/${PARTS}/${runId}`;
+
+const bytesOf = (path: string): Buffer => Buffer.from(bytesOfName(path));
+
+const isWithin = (path: string, directory: string): boolean =>
+  path === directory || path.startsWith(directory.endsWith('/') ? directory : `${directory}/`);

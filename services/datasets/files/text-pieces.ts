@@ -1,0 +1,61 @@
+import { FuxiError } from '../../fuxi/contract.ts';
+import { PACKING_BYTES, type Packing, packingOf } from '../core/compression.ts';
+import { textStart } from '../core/text-start.ts';
+import type { Piece } from './input-files.ts';
+
+const NEWLINE = 0x0a;
+/** A `\r` that is not part of `\r\n`. */
+const LONE_RETURN = /\r(?!\n|$)/;
+const LOOK_BYTES = 64 * 1024;
+
+/**
+ * The pieces of a text file, from its beginning, when it is unpacked. Removes a byte-order mark, and refuses what is no text in UTF-8. `lines`: each line is a
+ * record.
+ */
+export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean): AsyncGenerator<Piece> {
+  let beginning: Piece | undefined;
+  let begun = false;
+  for await (const piece of pieces) {
+    if (begun) {
+      yield piece;
+      continue;
+    }
+    beginning = beginning ? joined(beginning, piece) : piece;
+    if (beginning.end - beginning.start < PACKING_BYTES) continue;
+    begun = true;
+    yield withoutMark(beginning, lines);
+  }
+  if (begun || !beginning) return;
+  const short = withoutMark(beginning, lines);
+  if (short.start < short.end) yield short;
+}
+
+/** Errors: InputCorrupt. */
+export function refusePacked(path: string, packing: Packing, within = ''): never {
+  const { what, todo } = packing.kind === 'other' ? packing : { what: `packed with ${packing.kind}`, todo: 'unpack it first' };
+  throw new FuxiError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${todo}`);
+}
+
+function withoutMark(piece: Piece, lines: boolean): Piece {
+  const packing = packingOf('', piece.block.subarray(piece.start, piece.end));
+  if (packing) refusePacked(piece.path, packing, 'is packed, and what is in it ');
+  const text = textStart(piece.block, piece.start);
+  if (text.kind === 'utf-16')
+    throw new FuxiError('InputCorrupt', `${piece.path} is UTF-16 text, but jobs need UTF-8; convert it with: iconv -f UTF-16 -t UTF-8`);
+  const start = piece.start + text.markBytes;
+  if (lines) warnOfLoneReturns(piece.block.subarray(start, Math.min(piece.end, start + LOOK_BYTES)), piece.path);
+  return { ...piece, start };
+}
+
+/** Old Mac files end lines with `\r` only, so the whole file would silently become one record. The warning goes to the attempt's log. */
+function warnOfLoneReturns(bytes: Uint8Array, path: string): void {
+  if (bytes.includes(NEWLINE) || !LONE_RETURN.test(Buffer.from(bytes).toString('latin1'))) return;
+  process.stderr.write(
+    `feitian: ${path} starts with a long line that contains "\\r"; only "\\n" and "\\r\\n" end a line, so each "\\r" is part of a record\n`,
+  );
+}
+
+function joined(a: Piece, b: Piece): Piece {
+  const block = Buffer.concat([a.block.subarray(a.start, a.end), b.block.subarray(b.start, b.end)]);
+  return { ...a, block, start: 0, end: block.length };
+}

@@ -1,0 +1,147 @@
+/**
+ * Splits Parquet files into *pieces* of a few row groups. Each piece is a sparse Parquet file on the local disk: it has the length of the original,
+ * its footer lists only its own row groups, and unfetched ranges are holes. So a query reads only the pieces that it needs, and DuckDB can't mistake
+ * a hole for data.
+ */
+import { open, readFile, writeFile } from 'node:fs/promises';
+import { inParallel } from '../../base/in-parallel.ts';
+import type { TableFile } from '../client.ts';
+import { FuxiError } from '../../fuxi/contract.ts';
+import { chooseRowGroups, type GroupRange } from '../core/chosen-row-groups.ts';
+import type { KnownRanges } from '../core/known-ranges.ts';
+import type { ParquetFooter, RowGroup } from '../core/parquet-footer.ts';
+import type { Place } from '../core/thrift-reader.ts';
+import type { LocalFile, UsedFiles } from '../duckdb/local-files.ts';
+import { type ParsedFooter, parsedFooter } from './parsed-footers.ts';
+import { readEnd } from './plan-parquet.ts';
+
+export interface ParquetFile extends TableFile {
+  /** Path and version together identify immutable content. Without a version, nothing is cached for other queries. */
+  version?: string | undefined;
+  /** Index of the file's partition in `PlannedTable.partitions`. */
+  partition?: number;
+  /** Value ranges that are known without reading the file. */
+  ranges?: KnownRanges;
+}
+
+export interface ParquetPiece {
+  file: ParquetFile;
+  footer: ParquetFooter;
+  range: GroupRange;
+  groups: RowGroup[];
+  /** Row number of the piece's first row in the file. */
+  firstRow: number;
+}
+
+/** Small pieces save bytes where a query needs few rows, but DuckDB opens each of them. */
+const PIECE_BYTES_MIN = 16 << 20;
+const PIECE_BYTES_MAX = 64 << 20;
+const PIECES = 32;
+/** Ranges with a smaller gap are fetched together, because another request costs more than the unneeded bytes. */
+const GAP_BYTES_MAX = 256 << 10;
+const READS_AT_ONCE = 4;
+
+const keyOf = ({ path, version = '' }: ParquetFile, part: string): string => JSON.stringify([path, version, part]);
+
+/** @returns the path of a local copy of the file's footer */
+async function fetchEnd(used: UsedFiles, file: ParquetFile): Promise<string> {
+  const local = used.use(keyOf(file, 'end'), file.version !== undefined);
+  await local.complete(['end'], async () => {
+    const end = await readEnd(file);
+    await writeFile(local.path, end);
+    return end.length;
+  });
+  return local.path;
+}
+
+export const endOf = async (used: UsedFiles, file: ParquetFile): Promise<Buffer> => readFile(await fetchEnd(used, file));
+
+/** Errors: RangeError if the footer can't be parsed. */
+export async function footerOf(used: UsedFiles, file: ParquetFile): Promise<ParsedFooter> {
+  const path = await fetchEnd(used, file);
+  return parsedFooter(path, () => readFile(path));
+}
+
+/** @param ranges the row groups to read. Errors: RangeError if the file lacks them. */
+export function cutInPieces(file: ParquetFile, footer: ParsedFooter, ranges: readonly GroupRange[]): ParquetPiece[] {
+  const bytesMax = Math.min(PIECE_BYTES_MAX, Math.max(PIECE_BYTES_MIN, file.size / PIECES));
+  const groups = footer.rowGroups;
+  const bytesOf = ({ chunks }: RowGroup): number => chunks.reduce((sum, { start, end }) => sum + end - start, 0);
+  return ranges.flatMap(([first, count]) => {
+    if (first + count > groups.length) throw new RangeError(`it has ${groups.length} row groups, and not ${first + count}`);
+    const pieces: ParquetPiece[] = [];
+    let firstRow = groups.slice(0, first).reduce((sum, { rows }) => sum + rows, 0);
+    let bytes = Number.POSITIVE_INFINITY;
+    for (let i = first; i < first + count; i++) {
+      const group = groups[i]!;
+      if (bytes + bytesOf(group) > bytesMax) {
+        pieces.push({ file, footer, range: [i, 0], groups: [], firstRow });
+        bytes = 0;
+      }
+      const piece = pieces.at(-1)!;
+      piece.groups.push(group);
+      piece.range = [piece.range[0], piece.groups.length];
+      bytes += bytesOf(group);
+      firstRow += group.rows;
+    }
+    return pieces;
+  });
+}
+
+/** @param columns column indexes in the file. @returns the path of a local file that contains these columns */
+export async function fetchPiece(
+  used: UsedFiles,
+  { file, footer, range, groups }: ParquetPiece,
+  columns: readonly number[],
+): Promise<string> {
+  const local = used.use(keyOf(file, range.join('+')), file.version !== undefined);
+  await local.complete(['end'], async () => {
+    const end = chooseRowGroups(footer, range);
+    await write(local, 'w', [end], file.size - end.length);
+    return end.length;
+  });
+  await local.complete(columns, async (missing) => {
+    const ranges = joined(groups.flatMap(({ chunks }) => missing.map((column) => chunks[column as number]!)));
+    await inParallel(
+      ranges,
+      READS_AT_ONCE,
+      () => true,
+      async ({ start, end }) => {
+        const written = await write(local, 'r+', file.read(start, end - start), start);
+        if (written < end - start) throw new FuxiError('InputCorrupt', `${file.path} ends before the values that it describes`);
+      },
+    );
+    return ranges.reduce((sum, { start, end }) => sum + end - start, 0);
+  });
+  return local.path;
+}
+
+async function write(
+  { path }: LocalFile,
+  flag: 'w' | 'r+',
+  parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  start: number,
+): Promise<number> {
+  const local = await open(path, flag);
+  let at = start;
+  try {
+    for await (const part of parts) {
+      await local.write(part, 0, part.length, at);
+      at += part.length;
+    }
+  } finally {
+    await local.close();
+  }
+  return at - start;
+}
+
+/** Coalesces nearby byte ranges. */
+function joined(ranges: readonly Place[]): Place[] {
+  const all: Place[] = [];
+  for (const { start, end } of [...ranges].sort((a, b) => a.start - b.start)) {
+    const last = all.at(-1);
+    if (last && start - last.end <= GAP_BYTES_MAX) last.end = Math.max(last.end, end);
+    else all.push({ start, end });
+  }
+  return all;
+}

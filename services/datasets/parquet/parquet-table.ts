@@ -1,0 +1,71 @@
+import type { DuckDBConnection } from '@duckdb/node-api';
+import type { TableColumn } from '../contract.ts';
+import type { Piece } from '../files/input-files.ts';
+import { quoted, quotedName } from '../duckdb/database.ts';
+import type { SourceTable } from '../duckdb/source-tables.ts';
+import { type StoredFile, storeFiles } from '../duckdb/store-input.ts';
+import { emptyColumn, inGroups, inOneSpelling, listOf, refuseFiles } from '../duckdb/stored-files.ts';
+
+/** @param planned the columns of all input files; this instance's files may have only some of them */
+export async function openParquet(
+  connection: DuckDBConnection,
+  name: string,
+  pieces: AsyncIterable<Piece>,
+  directory: string,
+  planned: TableColumn[],
+): Promise<SourceTable | undefined> {
+  const counted = { bytesIn: 0, recordsIn: 0 };
+  const { files } = await storeFiles(pieces, 'parquet', directory, counted);
+  if (files.length === 0) return undefined;
+  const groups = await byTypes(connection, files, planned);
+  const parts = await Promise.all(groups.map((group) => parquetQuery(connection, group, planned)));
+  const query = parts.map((part) => part.query).join(' union all ');
+  return {
+    name,
+    columns: parts[0]!.columns,
+    fill: async (counts) => {
+      counts.bytesIn += counted.bytesIn;
+      await connection.run(`create or replace temp view ${quotedName(name)} as ${query}`);
+    },
+  };
+}
+
+/** Groups the files by their types for the `isMixed` columns (64-bit ids whose type differs between files). */
+async function byTypes(connection: DuckDBConnection, files: StoredFile[], planned: readonly TableColumn[]): Promise<StoredFile[][]> {
+  const mixed = planned.flatMap(({ name, isMixed }) => (isMixed ? [quoted(name.toLowerCase())] : []));
+  if (mixed.length === 0) return [files];
+  const found = await connection
+    .runAndReadAll(
+      `select file_name, string_agg(name || type) from parquet_schema(${listOf(files)}) where lower(name) in (${mixed}) group by all`,
+    )
+    .catch((error) => refuseFiles(error, files));
+  const types = new Map(found.getRows() as [string, string][]);
+  return inGroups(files, ({ path }) => types.get(path) ?? '');
+}
+
+/**
+ * Builds a query that reads the files with the planned columns, null where the files lack one. @param planned if empty, the files' own columns are
+ * used
+ */
+export async function parquetQuery(
+  connection: DuckDBConnection,
+  files: readonly StoredFile[],
+  planned: TableColumn[],
+): Promise<{ columns: TableColumn[]; query: string }> {
+  const rows = `read_parquet(${listOf(files)}, union_by_name = true)`;
+  const found = await connection
+    .runAndReadAll(`select column_name, column_type from (describe from ${rows})`)
+    .catch((error) => refuseFiles(error, files));
+  const own: TableColumn[] = found.getRows().map(([column, type]) => ({ name: String(column), type: String(type) }));
+  const has = new Set(own.map((column) => column.name.toLowerCase()));
+  const columns = planned.length > 0 ? planned : own;
+  const select = columns.map((column) =>
+    column.isVirtual || has.has((column.key ?? column.name).toLowerCase()) ? typedColumn(column) : emptyColumn(column),
+  );
+  return { columns, query: `select ${select.join(', ')} from ${rows}` };
+}
+
+function typedColumn(column: TableColumn): string {
+  const { name, key = name, type } = column;
+  return `${inOneSpelling(`cast(${quotedName(key)} as ${type})`, column)} as ${quotedName(name)}`;
+}

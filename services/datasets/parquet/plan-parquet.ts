@@ -1,0 +1,109 @@
+/**
+ * Computes the merged schema of Parquet files, so that all instances read them with the same types. Only each file's footer is fetched, into an
+ * otherwise empty file.
+ */
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { inParallel } from '../../base/in-parallel.ts';
+import { renamedNotes, type TableFile } from '../client.ts';
+import type { TableColumn, TableReading } from '../contract.ts';
+import { FuxiError } from '../../fuxi/contract.ts';
+import { PARQUET_MARK, TAIL_BYTES } from '../core/parquet.ts';
+import { duckDbMessage, quoted, withoutSql } from '../duckdb/database.ts';
+
+const END_BYTES = 64 << 10;
+const FILES_AT_ONCE = 16;
+/** More files are only sampled, since the files of one table have similar schemas. */
+const FILES_MAX = 1_000;
+
+/** @param scratch a directory that DuckDB may read. @param endOf returns a file's footer */
+export async function planParquet<File extends TableFile>(
+  connection: DuckDBConnection,
+  files: readonly File[],
+  scratch: string,
+  endOf: (file: File) => Promise<Buffer> = readEnd,
+): Promise<TableReading> {
+  const directory = await mkdtemp(join(scratch, 'parquet-'));
+  const step = Math.ceil(files.length / FILES_MAX);
+  const looked = files.filter((_, i) => i % step === 0);
+  const path = (i: number): string => join(directory, `${i}.parquet`);
+  try {
+    await inParallel(
+      looked.entries(),
+      FILES_AT_ONCE,
+      () => true,
+      async ([i, file]) => writeFile(path(i), Buffer.concat([PARQUET_MARK, await endOf(file)])),
+    );
+    const list = `[${looked.map((_, i) => quoted(path(i))).join(', ')}]`;
+    const found = await connection
+      .runAndReadAll(`select column_name, column_type from (describe from read_parquet(${list}, union_by_name = true))`)
+      .catch((error) => {
+        const message = withoutSql(duckDbMessage(error));
+        const at = Math.max(
+          0,
+          looked.findIndex((_, i) => message.includes(path(i))),
+        );
+        throw new FuxiError('InputCorrupt', `${looked[at]!.path}: ${message.replaceAll(path(at), looked[at]!.path)}`, { cause: error });
+      });
+    const exact = looked.length > 1 ? await typesOfLongIds(connection, list) : new Map();
+    const texts = [...exact].flatMap(([name, { type }]) => (type === 'VARCHAR' ? [name] : []));
+    const columns = found.getRows().map(([name, type]) => ({ name: String(name), type: String(type), ...exact.get(String(name)) }));
+    const names = columns.map(({ name }) => name);
+    const notes = [
+      ...renamedNotes(await namesInFiles(connection, list, names), names),
+      ...(texts.length > 0 ? [`${texts.join(', ')}: text, because some files have long whole numbers and others have decimals`] : []),
+    ];
+    return { columns, ...(step > 1 ? { sampled: true } : {}), ...(notes.length > 0 ? { notes } : {}) };
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+/** DuckDB appends a number to a name that differs from an earlier one only in case. */
+async function namesInFiles(connection: DuckDBConnection, list: string, names: readonly string[]): Promise<readonly string[]> {
+  const base = (name: string): string => name.replace(/_\d+$/, '');
+  const all = new Set(names.map((name) => name.toLowerCase()));
+  if (!names.some((name) => base(name) !== name && all.has(base(name).toLowerCase()))) return names;
+  const own = new Set((await connection.runAndReadAll(`select distinct name from parquet_schema(${list})`)).getRows().map(String));
+  return names.map((name) => (own.has(name) ? name : base(name)));
+}
+
+/**
+ * Finds exact types for columns that are integers in some files and floats in others. DOUBLE holds both, unless the integers are long ids. pandas
+ * writes an all-null column as floats.
+ */
+async function typesOfLongIds(
+  connection: DuckDBConnection,
+  list: string,
+): Promise<Map<string, Pick<TableColumn, 'type' | 'also' | 'isMixed'>>> {
+  // Check the schemas first, because reading all statistics is slow.
+  const different = `select 1 from parquet_schema(${list}) group by name having count(distinct type) > 1`;
+  if ((await connection.runAndReadAll(different)).currentRowCount === 0) return new Map();
+  const longest =
+    "max(case when type = 'INT64' then greatest(abs(try_cast(stats_min as hugeint)), abs(try_cast(stats_max as hugeint))) end)";
+  const found = await connection.runAndReadAll(
+    `select path_in_schema, bool_and(type = 'INT64' or stats_null_count = num_values) from parquet_metadata(${list})
+     group by path_in_schema having count(distinct type) > 1 and ${longest} > 9007199254740992`,
+  );
+  return new Map(
+    found
+      .getRows()
+      .map(([name, areIds]) => [String(name), { ...(areIds ? { type: 'BIGINT' } : { type: 'VARCHAR', also: 'DOUBLE' }), isMixed: true }]),
+  );
+}
+
+/** @returns the bytes from the start of the footer to the end of the file */
+export async function readEnd(file: TableFile): Promise<Buffer> {
+  const end = await read(file, END_BYTES);
+  const described = end.length < TAIL_BYTES ? 0 : end.readUInt32LE(end.length - TAIL_BYTES) + TAIL_BYTES;
+  if (described > file.size) return end;
+  return described > end.length ? read(file, described) : end.subarray(-described);
+}
+
+async function read(file: TableFile, bytes: number): Promise<Buffer> {
+  const start = Math.max(0, file.size - bytes);
+  const parts: Uint8Array[] = [];
+  for await (const part of file.read(start, file.size - start)) parts.push(part);
+  return Buffer.concat(parts);
+}

@@ -1,0 +1,138 @@
+/** A table over Parquet files that fetches only the needed columns and row groups. The footers suffice to plan the query and choose them. */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { inParallel } from '../../base/in-parallel.ts';
+import type { TableColumn } from '../contract.ts';
+import { FuxiError, type SplitsFile } from '../../fuxi/contract.ts';
+import type { GroupRange } from '../core/chosen-row-groups.ts';
+import { canHaveRows } from '../core/known-ranges.ts';
+import { hasNeededRows, inFiles, inPartition, neededPlaces, type TableReads } from '../core/needed-parts.ts';
+import { quotedName } from '../duckdb/database.ts';
+import type { UsedFiles } from '../duckdb/local-files.ts';
+import { cutInPieces, fetchPiece, footerOf, type ParquetFile, type ParquetPiece } from './parquet-pieces.ts';
+import { queryOfPieces, type StoredPiece } from './pieces-query.ts';
+import { refuseFiles } from '../duckdb/stored-files.ts';
+
+export interface SparseTable {
+  name: string;
+  columns: TableColumn[];
+  /** Prunes the files to what the query reads. */
+  choose(reads: TableReads): Promise<NeededParts>;
+}
+
+/** The smallest part of a table that contains all rows and columns that a query needs. */
+export interface NeededParts {
+  rowGroups: NeededGroup[];
+  rows: number;
+  bytes: number;
+  /** Fetches the parts and creates the view. */
+  fetch(): Promise<void>;
+  /** Creates the view without fetching rows. */
+  plan(): Promise<void>;
+}
+
+export interface NeededGroup {
+  /** Index of the file in the table. */
+  file: number;
+  /** Index of the row group in the file. */
+  group: number;
+  /** Size of the needed columns. */
+  bytes: number;
+}
+
+interface SparseOptions {
+  /** The query's local files. They must stay while it reads the table. */
+  used: UsedFiles;
+  /** Restricts the table to these row groups: `[file index, first group, number of groups]`. @default all */
+  rowGroups?: SplitsFile['instances'][number];
+}
+
+const FILES_AT_ONCE = 16;
+const PIECES_AT_ONCE = 4;
+
+export function sparseTable(
+  connection: DuckDBConnection,
+  name: string,
+  files: readonly ParquetFile[],
+  columns: TableColumn[],
+  { used, rowGroups }: SparseOptions,
+): SparseTable {
+  const rangesOf = (file: number): GroupRange[] | undefined =>
+    rowGroups?.flatMap(([place, first, count]) => (place === file ? [[first, count] as const] : []));
+  return {
+    name,
+    columns,
+    async choose(wanted) {
+      const reads = inFiles(wanted, columns);
+      const pieces: NeededPiece[] = [];
+      let rows = 0;
+      for (let at = 0; at < files.length && rows < reads.rowsMax; at += FILES_AT_ONCE) {
+        const opened = await Promise.all(
+          files.slice(at, at + FILES_AT_ONCE).map((file, i) => (isNeeded(file, reads) ? openPieces(used, file, rangesOf(at + i)) : [])),
+        );
+        for (const [i, piece] of opened.flatMap((own, i) => own.map((piece) => [at + i, piece] as const))) {
+          const { columns: stored } = piece.footer;
+          if (
+            rows >= reads.rowsMax ||
+            !piece.groups.some((group) => hasNeededRows(group, stored, inPartition(reads, piece.file.partition)))
+          )
+            continue;
+          pieces.push({ ...piece, place: i, needed: neededPlaces(stored, reads) });
+          rows += piece.groups.reduce((sum, group) => sum + group.rows, 0);
+        }
+      }
+      const groups = pieces.flatMap(groupsOf);
+      const make = async (hasRows: boolean): Promise<void> => {
+        const stored: StoredPiece[] = [];
+        await inParallel(
+          pieces.entries(),
+          PIECES_AT_ONCE,
+          () => true,
+          async ([i, piece]) => {
+            const path = await fetchPiece(used, piece, hasRows ? piece.needed : []);
+            stored[i] = { ...piece, source: piece.file.path, path };
+          },
+        );
+        const query = queryOfPieces(stored, columns, reads.columns);
+        await connection.run(`create or replace temp view ${quotedName(name)} as ${query}`).catch((error) => refuseFiles(error, stored));
+      };
+      return {
+        rowGroups: groups,
+        rows,
+        bytes: groups.reduce((sum, { bytes }) => sum + bytes, 0),
+        fetch: () => make(true),
+        plan: () => make(false),
+      };
+    },
+  };
+}
+
+/** Whether the file can contain matching rows, judging by its partition and known value ranges. */
+function isNeeded({ partition, ranges }: ParquetFile, reads: TableReads): boolean {
+  const own = inPartition(reads, partition);
+  return ranges ? canHaveRows(ranges, own) : own.filters.length > 0;
+}
+
+interface NeededPiece extends ParquetPiece {
+  /** Index of the piece's file among the table's files. */
+  place: number;
+  /** Indexes of the needed columns in the file. */
+  needed: number[];
+}
+
+const groupsOf = ({ groups, place, range, needed }: NeededPiece): NeededGroup[] =>
+  groups.map(({ chunks }, i) => ({
+    file: place,
+    group: range[0] + i,
+    bytes: needed.reduce((sum, column) => sum + chunks[column]!.end - chunks[column]!.start, 0),
+  }));
+
+async function openPieces(used: UsedFiles, file: ParquetFile, ranges?: readonly GroupRange[]): Promise<ParquetPiece[]> {
+  if (ranges?.length === 0) return [];
+  try {
+    const footer = await footerOf(used, file);
+    return cutInPieces(file, footer, ranges ?? [[0, footer.groups.length]]);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    throw new FuxiError('InputCorrupt', `${file.path} can't be read: ${error.message}`, { cause: error });
+  }
+}

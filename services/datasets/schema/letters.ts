@@ -1,0 +1,77 @@
+import { isUtf8 } from 'node:buffer';
+import { TablesError } from '../contract.ts';
+
+/** The encoding that Windows uses in western countries. It has all letters of Latin-1. */
+export const WESTERN = 'windows-1252';
+
+/** Text of another encoding as UTF-8. */
+export async function* decoded(parts: AsyncIterable<Uint8Array>, encoding: string | undefined): AsyncGenerator<Uint8Array> {
+  if (encoding === undefined) return yield* parts;
+  const decoder = new TextDecoder(encoding);
+  for await (const part of parts) yield asBytes(decoder.decode(part, { stream: true }));
+  yield asBytes(decoder.decode());
+}
+
+/** See services/datasets/core/memory.ts: loops are quick only if all bytes are of one class. */
+function asBytes(text: string): Uint8Array {
+  const bytes = Buffer.from(new ArrayBuffer(Buffer.byteLength(text)));
+  bytes.write(text);
+  return bytes;
+}
+
+/** @param part of a text, which can begin and end within a character */
+export function hasUtf8(part: Uint8Array): boolean {
+  let [start, end] = [0, part.length];
+  while (start < 3 && start < end && (part[start]! & 0xc0) === 0x80) start++;
+  for (let back = 1; back <= 3 && end - back >= start; back++) {
+    const byte = part[end - back]!;
+    if ((byte & 0xc0) === 0x80) continue;
+    if (byte >= 0xc0) end -= back;
+    break;
+  }
+  return isUtf8(part.subarray(start, end));
+}
+
+/** Of the bytes from 0x80 to 0x9f, those that western text has: the euro sign, quotes, dashes and a few letters. */
+const WESTERN_BYTES = /^[\x80\x85\x8a\x8c\x8e\x91-\x97\x99\x9a\x9c\x9e\xa0-\xff]+$/;
+const WESTERN_SHARE_MIN = 0.8;
+
+/** Whether text that is not UTF-8 looks western: bytes above ASCII stand alone, or two of them stand in a word. Chinese and Russian have longer runs. */
+export function looksWestern(part: Uint8Array): boolean {
+  const text = Buffer.from(part).toString('latin1');
+  let [runs, western] = [0, 0];
+  for (const { 0: run, index } of text.matchAll(/[\x80-\xff]+/g)) {
+    // A damaged file in UTF-8.
+    if (isUtf8(part.subarray(index, index + run.length))) return false;
+    const isInWord = /[a-z]/i.test(`${text[index - 1] ?? ''}${text[index + run.length] ?? ''}`);
+    runs++;
+    if (WESTERN_BYTES.test(run) && (run.length === 1 || (run.length === 2 && isInWord))) western++;
+  }
+  return western >= WESTERN_SHARE_MIN * runs;
+}
+
+export const notUtf8 = (where: string): TablesError =>
+  new TablesError(
+    'InputCorrupt',
+    `${where} is not UTF-8 text. Name its encoding, such as "table": { "encoding": "windows-1252" } beside "format", or convert it with iconv`,
+  );
+
+const western = new TextDecoder(WESTERN);
+
+/**
+ * Decodes text that is mostly UTF-8, such as a log with one odd byte. Other bytes are read as Windows-1252, so different bytes stay different texts.
+ */
+export function textOfBytes(bytes: Uint8Array): string {
+  if (isUtf8(bytes)) return String(Buffer.from(bytes));
+  let text = '';
+  for (let at = 0; at < bytes.length; ) {
+    const first = bytes[at]!;
+    const length = first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    const character = bytes.subarray(at, at + length);
+    const isText = character.length === length && isUtf8(character);
+    // Without `stream`, some versions of Node decode Latin-1 instead, which has no euro sign.
+    text += isText ? String(Buffer.from(character)) : western.decode(character.subarray(0, 1), { stream: true });
+    at += isText ? length : 1;
+  }
+  return text;
+}

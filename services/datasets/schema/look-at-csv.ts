@@ -1,0 +1,129 @@
+import { isAscii } from 'node:buffer';
+import { type TableOptions, TablesError } from '../contract.ts';
+import { ColumnKinds } from '../core/column-kinds.ts';
+import type { CsvLook } from '../core/csv-reading.ts';
+import { rowProblem } from '../core/csv-row-problem.ts';
+import { CsvRows } from '../core/csv-rows.ts';
+import { CSV_START_BYTES, type CsvStart, csvStart } from '../core/csv-start.ts';
+import { isSecondHeader } from '../core/second-header.ts';
+import { kindsOf, wholeKinds } from '../core/value-kinds.ts';
+import { decoded, hasUtf8, looksWestern, notUtf8, WESTERN } from './letters.ts';
+import type { Sample, TableFile } from './samples.ts';
+
+/** Of what an example shows. */
+const EXAMPLE_LENGTH_MAX = 40;
+
+/** Finds out how a CSV file is written, and what its columns hold. @returns undefined if it has no rows */
+export async function lookAtCsv(
+  file: TableFile,
+  place: number,
+  sample: Sample,
+  named: ReadonlySet<string>,
+  options: TableOptions,
+): Promise<CsvLook | undefined> {
+  let begun: Uint8Array = Buffer.alloc(0);
+  let wanted = CSV_START_BYTES;
+  let scan: CsvScan | undefined;
+  let bytes = 0;
+  let isPlain = true;
+  for await (const part of decoded(file.read(0, sample.bytes), options.encoding)) {
+    if (!hasUtf8(part)) {
+      if (!isPlain || !looksWestern(part)) throw notUtf8(file.path);
+      const look = await lookAtCsv(file, place, sample, named, { ...options, encoding: WESTERN });
+      return look && { ...look, encoding: WESTERN };
+    }
+    isPlain &&= isAscii(part);
+    bytes += part.length;
+    if (scan) scan.push(part);
+    else {
+      begun = begun.length === 0 ? part : Buffer.concat([begun, part]);
+      if (begun.length < wanted) continue;
+      const start = csvStart(begun, false, named, options);
+      // One row can't be compared with others. The next one may be long.
+      if (start.rows.length > 1) (scan = new CsvScan(file.path, start)).push(begun.subarray(start.skip));
+      else wanted *= 4;
+    }
+    if (bytes >= sample.bytes) break;
+  }
+  const isWhole = bytes < sample.bytes;
+  if (!scan) {
+    const start = csvStart(begun, isWhole, named, options);
+    if (start.rows.length === 0) return undefined;
+    (scan = new CsvScan(file.path, start)).push(begun.subarray(start.skip));
+  }
+  scan.end(isWhole);
+  const { start, kinds, firstKinds, secondHeader, hasEmptyRows } = scan;
+  for (const position of sample.parts) await lookAtPart(file, position, sample.partBytes, options.encoding, start, kinds);
+  return { path: file.path, file: place, start, kinds, firstKinds, secondHeader, hasEmptyRows };
+}
+
+class CsvScan {
+  readonly start: CsvStart;
+  readonly kinds: ColumnKinds[];
+  readonly firstKinds: ColumnKinds[];
+  /** The first row that looks like the header of another table. */
+  secondHeader: number | undefined;
+  readonly #rows: CsvRows;
+
+  constructor(path: string, start: CsvStart) {
+    this.start = start;
+    const columns = (): ColumnKinds[] => Array.from({ length: start.width }, () => new ColumnKinds());
+    this.kinds = columns();
+    this.firstKinds = columns();
+    this.#rows = new CsvRows(start.syntax, (bytes) => {
+      const { cells, row } = this.#rows;
+      const problem = rowProblem(cells, start.width);
+      if (problem) throw new TablesError('InputCorrupt', `${path}, row ${row}: ${problem}`);
+      if (row > 1 && this.secondHeader === undefined && isSecondHeader(cells, bytes, start, this.kinds)) this.secondHeader = row;
+      addKinds(this.#rows, bytes, row === 1 ? this.firstKinds : this.kinds, `${path}, row ${row}`);
+    });
+  }
+
+  get hasEmptyRows(): boolean {
+    return this.#rows.cells.hasEmptyRows;
+  }
+
+  push(part: Uint8Array): void {
+    this.#rows.push(part);
+  }
+
+  end(isWhole: boolean): void {
+    if (isWhole) this.#rows.push(Buffer.alloc(0), 0, 0, true);
+  }
+}
+
+function addKinds({ cells }: CsvRows, bytes: Uint8Array, kinds: readonly ColumnKinds[], where: string): void {
+  for (let i = 0; i < kinds.length; i++) {
+    const column = kinds[i]!;
+    const [start, end] = [cells.starts[i]!, cells.ends[i]!];
+    if (start === end) continue;
+    const found = column.isText ? 0 : kindsOf(bytes, start, end);
+    column.spellings.add(found, bytes, start, end);
+    if (column.isText) column.add(column.isMixed ? 0 : wholeKinds(bytes, start, end));
+    else {
+      column.add(found);
+      if (column.isText)
+        column.example = `${JSON.stringify(String(bytes.subarray(start, Math.min(end, start + EXAMPLE_LENGTH_MAX))))} in ${where}`;
+    }
+  }
+}
+
+/** A part of the file from somewhere in it. It can begin within a value in quotes: then its rows don't fit, and tell nothing. */
+async function lookAtPart(
+  file: TableFile,
+  position: number,
+  length: number,
+  encoding: string | undefined,
+  { syntax, width }: CsvStart,
+  kinds: readonly ColumnKinds[],
+): Promise<void> {
+  const found = kinds.map(() => new ColumnKinds());
+  let misfits = 0;
+  const rows = new CsvRows(syntax, (bytes) => {
+    if (rows.row === 1) return; // the end of a row
+    if (rowProblem(rows.cells, width)) misfits++;
+    else addKinds(rows, bytes, found, `${file.path}, about ${position} bytes from its beginning`);
+  });
+  for await (const part of decoded(file.read(position, length), encoding)) rows.push(part);
+  if (misfits === 0) for (const [i, column] of found.entries()) kinds[i]!.merge(column);
+}

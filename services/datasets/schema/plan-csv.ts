@@ -1,0 +1,28 @@
+import { inParallel } from '../../base/in-parallel.ts';
+import { type TableOptions, type TableReading, TablesError } from '../contract.ts';
+import { type CsvLook, csvReading } from '../core/csv-reading.ts';
+import { lookAtCsv } from './look-at-csv.ts';
+import { samplesOf, type TableFile } from './samples.ts';
+
+const FILES_AT_ONCE = 8;
+
+/** Decides how CSV files are read as one table. `named`: the columns that the query names. */
+export async function planCsv(files: readonly TableFile[], named: ReadonlySet<string>, options: TableOptions): Promise<TableReading> {
+  const samples = samplesOf(files);
+  const looks: (CsvLook | undefined)[] = [];
+  await inParallel(
+    files.entries(),
+    FILES_AT_ONCE,
+    () => true,
+    async ([i, file]) => {
+      looks[i] = await lookAtCsv(file, i, samples[i]!, named, options);
+    },
+  );
+  const result = csvReading(
+    looks.filter((look) => look !== undefined),
+    files.length,
+    options,
+  );
+  if (!result.ok) throw new TablesError('InputCorrupt', result.problem);
+  return samples.every(({ isWhole }) => isWhole) ? result.reading : { ...result.reading, sampled: true };
+}

@@ -1,0 +1,83 @@
+import { messageOf } from '../../base/errors.ts';
+import { inParallel } from '../../base/in-parallel.ts';
+import { type TableOptions, type TableReading, TablesError } from '../contract.ts';
+import { ROW_BYTES_MAX } from '../core/csv-rows.ts';
+import { jsonColumns } from '../core/json-reading.ts';
+import { JsonShape, parseWithDigits } from '../core/json-shape.ts';
+import { JsonValues } from '../core/json-values.ts';
+import { renamedNotes } from '../core/unique-names.ts';
+import { decoded, hasUtf8, notUtf8 } from './letters.ts';
+import { type Sample, samplesOf, type TableFile } from './samples.ts';
+
+const FILES_AT_ONCE = 8;
+/** Parsing JSON takes three times as long as parsing CSV. */
+const SAMPLED_BYTES = 24 << 20;
+
+/** Decides how JSON files are read as one table. */
+export async function planJson(files: readonly TableFile[], options: TableOptions): Promise<TableReading> {
+  const samples = samplesOf(files, SAMPLED_BYTES);
+  const shapes: JsonShape[] = [];
+  const uncut: number[] = [];
+  await inParallel(
+    files.entries(),
+    FILES_AT_ONCE,
+    () => true,
+    async ([i, file]) => {
+      const shape = new JsonShape();
+      if (!(await lookAtJson(file, samples[i]!, shape, options))) uncut.push(i);
+      shapes[i] = shape;
+    },
+  );
+  const all = new JsonShape();
+  for (const shape of shapes) all.merge(shape);
+  const columns = all.fields.size > 0 ? jsonColumns(all) : [];
+  const isWhole = samples.every((sample) => sample.isWhole);
+  const nested = isWhole ? [] : columns.flatMap(({ name, type }) => (type.startsWith('STRUCT') && !options.types?.[name] ? [name] : []));
+  const notes = [
+    ...renamedNotes(
+      columns.map(({ name, key }) => key || name),
+      columns.map(({ name }) => name),
+    ),
+    ...(nested.length > 0 ? [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] : []),
+  ];
+  return {
+    columns,
+    ...(uncut.length > 0 ? { uncut: uncut.sort((a, b) => a - b) } : {}),
+    ...(isWhole ? {} : { sampled: true }),
+    ...(notes.length > 0 ? { notes } : {}),
+  };
+}
+
+/** @returns whether each object is on a line of its own, so that the file can be cut */
+async function lookAtJson(file: TableFile, sample: Sample, shape: JsonShape, { encoding }: TableOptions): Promise<boolean> {
+  let count = 0;
+  const values = new JsonValues((text) => {
+    count++;
+    try {
+      shape.add(parseWithDigits(text));
+    } catch (error) {
+      throw new TablesError('InputCorrupt', `${file.path}, object ${count}: ${messageOf(error)}`, { cause: error });
+    }
+  });
+  let bytes = 0;
+  for await (const part of decoded(file.read(0, sample.bytes), encoding)) {
+    if (!hasUtf8(part)) throw notUtf8(file.path);
+    if (!values.push(part, ROW_BYTES_MAX))
+      throw new TablesError('InputCorrupt', `${file.path}, object ${count + 1} is longer than 64 MiB, or never ends`);
+    bytes += part.length;
+    if (bytes >= sample.bytes) break;
+  }
+  if (values.isOpen && bytes < sample.bytes) throw new TablesError('InputCorrupt', `${file.path}, object ${count + 1}: it has no end`);
+  if (count === 0 && !values.isBlank && !values.isList)
+    throw new TablesError('InputCorrupt', `${file.path} has no objects, such as {"id": 1}, which would be rows`);
+  // In the middle of a file, an object begins after a line end.
+  if (values.areLines) for (const position of sample.parts) await lookAtPart(file, position, sample.partBytes, shape);
+  return values.areLines;
+}
+
+async function lookAtPart(file: TableFile, position: number, length: number, shape: JsonShape): Promise<void> {
+  const parts: Uint8Array[] = [];
+  for await (const part of file.read(position, length)) parts.push(part);
+  const lines = Buffer.concat(parts).toString().split('\n').slice(1, -1);
+  for (const line of lines) if (line.trim() !== '') shape.add(parseWithDigits(line));
+}

@@ -1,0 +1,113 @@
+import type { RolloutPort } from '../dayu/contract.ts';
+import type { WorkflowPort } from '../fuxi/contract.ts';
+import type { Guard } from '../kuafu/guard-contract.ts';
+import type { QueryPort } from '../odps/query-contract.ts';
+import type { OtsWorkPort } from '../ots/work-contract.ts';
+import type { WorkflowCounter } from '../shennong/contract.ts';
+import type { JobRunsPort } from '../shennong/jobs-contract.ts';
+import type { ProcessIdentity, SecurityConfig } from '../zhongkui/contract.ts';
+
+/**
+ * Configuration of a role: a service that a process is started for, with `feitian run <role> [<role>…]`. The local cluster, the compose file and a
+ * real deployment differ only in which roles run where.
+ */
+export interface RoleConfig {
+  /** Name of the cluster, as in `pangu://<cluster>/…` and `nuwa://<cluster>/…`. */
+  cluster: string;
+  /** The node of this role. Only for roles that belong to a node (chunk server, Tubo). */
+  node?: {
+    id: string;
+    rack: string;
+    /** The host of this node. Nodes on the same host fail together. @default each node has its own host */
+    machine?: string;
+  };
+  /** Directory for the role's data and temporary files. The role creates it if it is missing. */
+  dataDir: string;
+  /** Directories for the chunks of a chunk server, one per disk. @default those of the previous start, or else `dataDir` */
+  disks?: string[];
+  /** Address for Kuafu calls, `tcp://host:port`; port 0 chooses a free one. */
+  listen: string;
+  /** Kuafu addresses of the Nuwa servers, `tcp://host:port`. */
+  nuwa: string[];
+  /** Settings of a Nuwa server. @default a separate group with a single server */
+  nuwaServer?: {
+    /** The name of this server in the group, such as `nuwa-1`. */
+    id: string;
+    /**
+     * The first members of the group, including this one. Once the server has a log, the members in the log are used instead. Empty: the server waits until
+     * an existing group adds it.
+     */
+    members: { id: string; address: string }[];
+    /** Address for the ZooKeeper protocol, `host:port`; port 0 chooses a free one. */
+    zookeeper?: string;
+    /**
+     * Lease reads save a round trip per read, but require that all clocks run at nearly the same rate. Set it on all servers of the group or on none.
+     * @default false
+     */
+    leaseReads?: boolean;
+  };
+  /**
+   * Address of this host's proxy, `unix:///path`. The role kuafu-proxy listens there, and all other roles send their calls through it. @default no
+   * proxy
+   */
+  proxy?: string;
+  /** Postgres URL. Set for roles that have tables. */
+  databaseUrl?: string;
+  temporal?: TemporalConfig;
+  /** Returns the role's Temporal client. It is created once and stays open until the role stops. */
+  workflows?: () => Promise<WorkflowPort & RolloutPort & QueryPort & OtsWorkPort & WorkflowCounter & JobRunsPort>;
+  /** Decides which calls this role accepts. @default all */
+  guard?: Guard;
+  /** The identity for this role's own calls. @default none */
+  identity?: ProcessIdentity;
+  /** The configuration from which `guard` and `identity` are created. Absent if the process was started without security. */
+  security?: SecurityConfig;
+  /** Address of this process's metrics endpoint, `host:port`; port 0 chooses a free one. It is served by the code that starts the roles, not by the role. */
+  metrics?: string;
+  /** The listener for clients outside the cluster. */
+  endpoint?: {
+    /** `host:port`; port 0 chooses a free one. @default 127.0.0.1:0 */
+    listen?: string;
+    /** PEM files. @default no TLS */
+    tls?: { certificateFile: string; keyFile: string };
+  };
+  /** The values of the role's own settings, which its `config-contract.ts` declares. */
+  settings?: Readonly<Record<string, unknown>>;
+  /** Called when the role is ready but its port is still held by the process it replaces. If unset, a port in use fails the start. */
+  onPortTaken?: () => void;
+  /** File with the token that HTTP clients must send, for `/metrics` and for Shennong's `/sd`, `/alerts` and `/events`. @default no token is required */
+  httpTokenFile?: string;
+  /** Whether jobs must be signed by their submitter, and may only use files that the submitter may access. @default false */
+  requireSubmitter?: boolean;
+  /** Directories that all nodes see, and whose files jobs may use. Only for the worker and Tubo. @default none */
+  sharedDirectories?: string[];
+  /** The resources that Tubo offers for containers. `virtual`: additional named resources, such as GPUs. */
+  resources?: { cpu: number; memoryMiB: number; virtual?: Record<string, number> };
+  /** Sandboxes programs: each runs as a separate user, within the limits of its grant. Only for Tubo. @default false */
+  fence?: boolean;
+  /** Time of the cluster's restore from a backup, if any. Only for Dayu's master, which does not automatically start what ran before. */
+  restoredAtMs?: number;
+  /** Node labels that tasks can select, such as `disk: ssd`. */
+  labels?: Record<string, string>;
+}
+
+export interface TemporalConfig {
+  address: string;
+  namespace: string;
+  apiKey?: string;
+  /** `true`, or paths of PEM files. */
+  tls?: boolean | { certFile?: string; keyFile?: string; caFile?: string; serverName?: string };
+}
+
+export interface RunningRole {
+  /** Address for Kuafu calls, if the role accepts any. */
+  address?: string;
+  /** Resolves with a reason if this role can no longer work and its process should end. Absent if that can't happen. */
+  over?: Promise<string>;
+  /** Finishes running work, unregisters and closes. Safe to call twice. */
+  stop(): Promise<void>;
+  /** For a role that leaves processes running when it stops: stops the role and those processes. Safe to call twice. */
+  end?(): Promise<void>;
+}
+
+export type StartRole = (config: RoleConfig) => Promise<RunningRole>;
