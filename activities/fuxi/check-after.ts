@@ -1,12 +1,12 @@
 import { ApplicationFailure, activityInfo } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
-import { findFiles, findObjects, hiddenFor } from '../../services/fuxi/client.ts';
-import type { EarlierRun } from '../../services/fuxi/contract.ts';
-import type { Job } from '../../services/fuxi/core/document.ts';
+import { findFiles, findObjects, hiddenFor } from '../../services/datasets/client.ts';
 import { isObject } from '../../services/datasets/core/object-path.ts';
-import { describeEarlier } from '../../services/fuxi/core/run-fields.ts';
 import { isShared } from '../../services/datasets/core/shared-path.ts';
 import type { FileFinder } from '../../services/datasets/files-contract.ts';
+import type { EarlierRun } from '../../services/fuxi/contract.ts';
+import type { Job } from '../../services/fuxi/core/document.ts';
+import { describeEarlier } from '../../services/fuxi/core/run-fields.ts';
 import { checkSubmitter } from './check-submitter.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';

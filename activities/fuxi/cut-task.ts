@@ -1,6 +1,7 @@
 import { newId } from '../../services/base/ids.ts';
-import { readSplits } from '../../services/fuxi/client.ts';
-import { type InputFormat, type Splits, taskDirectory } from '../../services/fuxi/contract.ts';
+import { readSplits } from '../../services/datasets/client.ts';
+import type { InputFormat, Splits } from '../../services/datasets/contract.ts';
+import { taskDirectory } from '../../services/fuxi/contract.ts';
 import { TASKS_MAX, type Task } from '../../services/fuxi/core/document.ts';
 import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { namedAfter, tasksOfStages } from '../../services/fuxi/core/task-stages.ts';

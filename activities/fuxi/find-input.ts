@@ -1,14 +1,14 @@
 import { heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
-import { findFiles, findObjects, hiddenFor } from '../../services/fuxi/client.ts';
-import type { SplitsFile } from '../../services/fuxi/contract.ts';
-import type { FileSource } from '../../services/fuxi/core/document.ts';
+import { findFiles, findObjects, hiddenFor } from '../../services/datasets/client.ts';
+import type { SplitsFile } from '../../services/datasets/contract.ts';
 import type { LeftOut } from '../../services/datasets/core/left-out.ts';
 import { isObject } from '../../services/datasets/core/object-path.ts';
 import { isShared } from '../../services/datasets/core/shared-path.ts';
-import type { InputFile } from '../../services/fuxi/core/splits.ts';
 import { type FileFinder, versionOf } from '../../services/datasets/files-contract.ts';
+import type { FileSource } from '../../services/fuxi/core/document.ts';
+import type { InputFile } from '../../services/fuxi/core/splits.ts';
 import { CHUNK_BYTES_DEFAULT, type PanguClient } from '../../services/pangu/contract.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';

@@ -1,7 +1,8 @@
 import { hasCode } from '../../services/base/errors.ts';
-import { type SplitsFile, taskDirectory } from '../../services/fuxi/contract.ts';
-import { nameInCopy } from '../../services/fuxi/core/copy-task.ts';
+import type { SplitsFile } from '../../services/datasets/contract.ts';
 import { isShared } from '../../services/datasets/core/shared-path.ts';
+import { taskDirectory } from '../../services/fuxi/contract.ts';
+import { nameInCopy } from '../../services/fuxi/core/copy-task.ts';
 import { refuse } from './failures.ts';
 import type { PlannedFile } from './find-input.ts';
 import type { FuxiServices } from './services.ts';

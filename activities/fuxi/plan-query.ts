@@ -1,8 +1,9 @@
 import { heartbeat } from '@temporalio/activity';
-import { FuxiError, type InputFormat, type TableOptions } from '../../services/fuxi/contract.ts';
-import { publishedOutput, type Task } from '../../services/fuxi/core/document.ts';
-import type { TableReading } from '../../services/datasets/contract.ts';
+import type { InputFormat, TableReading } from '../../services/datasets/contract.ts';
+import { DatasetError } from '../../services/datasets/contract.ts';
 import { describeReading } from '../../services/datasets/core/describe-reading.ts';
+import { FuxiError, type TableOptions } from '../../services/fuxi/contract.ts';
+import { publishedOutput, type Task } from '../../services/fuxi/core/document.ts';
 import { refuse } from './failures.ts';
 import { type PlannedFile, versionsOf } from './find-input.ts';
 import type { FuxiServices } from './services.ts';
@@ -49,7 +50,8 @@ export async function readTable(
   try {
     return await sql.read({ ...input, ...(options ? { options } : {}) }, columns, () => heartbeat());
   } catch (error) {
-    if (error instanceof FuxiError && error.code !== 'StorageFailed') throw refuse(error.code, error.reason, { cause: error });
+    if ((error instanceof FuxiError || error instanceof DatasetError) && error.code !== 'StorageFailed')
+      throw refuse(error.code, error.reason, { cause: error });
     throw error;
   }
 }

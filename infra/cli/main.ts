@@ -1,44 +1,10 @@
 /** The `feitian` command. Each group of commands registers itself from a file in `commands/`. Only the group that is used is loaded. */
+
 import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { type Command, CommanderError } from 'commander';
+import { GROUPS } from './groups.ts';
 import { createProgram, verbOf } from './program.ts';
-
-const GROUPS: Record<string, () => Promise<{ register(program: Command): void }>> = {
-  up: () => import('./cluster/up.ts'),
-  down: () => import('./cluster/down.ts'),
-  status: () => import('./cluster/status.ts'),
-  health: () => import('./shennong/health.ts'),
-  top: () => import('./shennong/top.ts'),
-  logs: () => import('./cluster/logs.ts'),
-  usage: () => import('./shennong/usage.ts'),
-  fs: () => import('./pangu/fs.ts'),
-  job: () => import('./fuxi/job.ts'),
-  fuxi: () => import('./fuxi/fuxi.ts'),
-  nuwa: () => import('./nuwa/nuwa.ts'),
-  rpc: () => import('./kuafu/rpc.ts'),
-  key: () => import('./zhongkui/key.ts'),
-  backup: () => import('./backup/backup.ts'),
-  restore: () => import('./backup/restore.ts'),
-  restored: () => import('./backup/restored.ts'),
-  events: () => import('./shennong/events.ts'),
-  oss: () => import('./oss/oss.ts'),
-  ots: () => import('./ots/ots.ts'),
-  sql: () => import('./odps/sql.ts'),
-  dayu: () => import('./dayu/dayu.ts'),
-  app: () => import('./ace/app.ts'),
-  rds: () => import('./rds/rds.ts'),
-  ecs: () => import('./ecs/ecs.ts'),
-  archive: () => import('./backup/archive.ts'),
-  dashboards: () => import('./shennong/dashboards.ts'),
-  migrate: () => import('./cluster/migrate.ts'),
-  demo: () => import('./cluster/demo.ts'),
-  run: () => import('./cluster/run.ts'),
-  'cluster-file': () => import('./cluster/cluster-file.ts'),
-  completion: () => import('./completion/completion.ts'),
-  launch: () => import('./cluster/launch.ts'),
-  'compile-workflows': () => import('./cluster/compile-workflows.ts'),
-};
 
 /** Exit codes: 0 success, 1 failure (set by the commands, see infra/terminal/action.ts), 2 wrong usage. */
 const EXIT_USAGE = 2;

@@ -2,8 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { openIdentity } from '../../services/zhongkui/client.ts';
 import { useCommandTls } from '../connect/machine-tls.ts';
-import { asAddress, callingServers } from '../cli/nuwa/nuwa-verb.ts';
 import { askGroup, type GroupView, viewOf } from '../connect/nuwa-group.ts';
+import { asAddress, callingServers } from '../connect/nuwa-servers.ts';
 import type { Layout } from './layout.ts';
 import { type NuwaServer, readNuwaServers } from './nuwa-servers.ts';
 import type { StartContext } from './start-context.ts';

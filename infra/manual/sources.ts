@@ -1,5 +1,5 @@
-import { readdir } from 'node:fs/promises';
 import type { Command } from 'commander';
+import { GROUPS } from '../cli/groups.ts';
 import { createProgram } from '../cli/program.ts';
 import { ROLES } from '../roles/all.ts';
 import { ALL_SETTINGS } from '../settings.ts';
@@ -7,17 +7,18 @@ import type { RoleFacts, Setting } from './settings.ts';
 
 /** Where the manual finds what it describes. */
 
-const COMMANDS = new URL('../cli/commands/', import.meta.url);
-
 /** The `feitian` command with all its groups. */
 export async function loadProgram(): Promise<Command> {
-  const files = (await readdir(COMMANDS)).toSorted();
-  const modules = await Promise.all(files.map((file) => import(new URL(file, COMMANDS).href)));
+  const modules = await Promise.all(
+    Object.keys(GROUPS)
+      .toSorted()
+      .map((verb) => GROUPS[verb]!()),
+  );
   // The default of --user is the name of whoever runs the command.
   const { USER } = process.env;
   process.env.USER = '$USER';
   try {
-    return createProgram(modules.flatMap(({ register }) => register ?? []));
+    return createProgram(modules.map(({ register }) => register));
   } finally {
     if (USER === undefined) delete process.env.USER;
     else process.env.USER = USER;

@@ -26,7 +26,7 @@ const ALL = [
   shennongRole,
   zhongkuiRole,
   routerRole,
-  ossRole,
+  { ...ossRole, load: async () => (await import('./oss.ts')).start },
   { ...otsRole, load: async () => (await import('./ots.ts')).start },
   odpsRole,
   ecsBridgeRole,

@@ -5,15 +5,20 @@ import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { listenAt } from './listen-at.ts';
 import { OpenConnections } from './open-connections.ts';
-import type { RoleConfig } from '../roles/config-contract.ts';
 
 /** Keep-alive timeout. Longer than that of clients and proxies, so that no connection is closed while they send a request. */
 const IDLE_MS_MAX = 75_000;
 /** Grace period for running requests at shutdown. The process has 10 s to stop all its roles. */
 const STOP_MS_MAX = 8_000;
 
-/** The listen address and the TLS files come from the role's configuration. */
-export interface EndpointOptions extends NonNullable<RoleConfig['endpoint']> {
+export interface EndpointAddress {
+  /** `host:port`; port 0 chooses a free one. @default 127.0.0.1:0 */
+  listen?: string;
+  /** PEM files. @default no TLS */
+  tls?: { certificateFile: string; keyFile: string };
+}
+
+export interface EndpointOptions extends EndpointAddress {
   /** With TLS, clients can also use HTTP/2. */
   http2?: boolean;
   /** Size limit for all headers of a request together. @default Node's limit */

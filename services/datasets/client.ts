@@ -1,50 +1,37 @@
-/** Reads files as tables: decides once how all of them are read, and cuts CSV accordingly. */
-import type { TableColumn, TableFormat, TableOptions, TableReading } from './contract.ts';
-import { planCsv } from './schema/plan-csv.ts';
-import { planJson } from './schema/plan-json.ts';
-import type { TableFile } from './schema/samples.ts';
+/** What ODPS, OTS and the activities use to read files as tables. */
 
-export { holdsOf } from './core/column-kinds.ts';
+export { compressionOf, PACKING_BYTES, packingOf } from './core/compression.ts';
 export { rowProblem } from './core/csv-row-problem.ts';
-export { CsvRows, ROW_BYTES_MAX } from './core/csv-rows.ts';
+export { CsvRows } from './core/csv-rows.ts';
 export { CSV_START_BYTES, csvStart } from './core/csv-start.ts';
-export { numberPattern } from './core/number-spellings.ts';
-export { textNote } from './core/other-spellings.ts';
+export { parseExactly, parseRounded } from './core/duckdb-json.ts';
+export type { KnownRanges } from './core/known-ranges.ts';
+export { inPartition } from './core/needed-parts.ts';
 export { pathColumns, pathValue } from './core/path-columns.ts';
-export { renamedNotes } from './core/unique-names.ts';
-export { kindsOf } from './core/value-kinds.ts';
-export { notUtf8, textOfBytes } from './schema/letters.ts';
+export { isShared, pathOnNode } from './core/shared-path.ts';
+export { type AskedTypes, withAskedTypes } from './core/unlike-samples.ts';
+export { type Database, duckDbMessage, openDatabase, quoted, quotedName, withFewCandidates, withoutSql } from './duckdb/database.ts';
+export { LocalFiles, type UsedFiles } from './duckdb/local-files.ts';
+export { chooseTypes, type QueryMisfit } from './duckdb/needed-types.ts';
+export { openPlanner, type Planner } from './duckdb/planner.ts';
+export { type Node, nodesIn, type QueryFacts, queryFacts } from './duckdb/query-facts.ts';
+export { readsOf } from './duckdb/query-reads.ts';
+export { sortedAsNumbers } from './duckdb/sort-as-numbers.ts';
+export { openTable, type SourceTable } from './duckdb/source-tables.ts';
+export type { Partitions } from './duckdb/stand-ins.ts';
+export { makeStandIn } from './duckdb/stand-ins.ts';
+export { decompress } from './files/decompress.ts';
+export { findFiles } from './files/find-files.ts';
+export { findObjects } from './files/find-objects.ts';
+export { hiddenFor } from './files/hidden-files.ts';
+export { FileInput, type Piece, type Storage } from './files/input-files.ts';
+export { connectObjects } from './files/object-files.ts';
+export { readSplits } from './files/read-splits.ts';
+export { SharedFiles } from './files/shared-files.ts';
+export { filesOf } from './files/table-files.ts';
+export { castQuery, exactInParquet, exactRows } from './parquet/exact-parquet.ts';
+export { endOf } from './parquet/parquet-pieces.ts';
+export { parquetQuery } from './parquet/parquet-table.ts';
+export { planParquet } from './parquet/plan-parquet.ts';
+export { type NeededParts, type SparseTable, sparseTable } from './parquet/sparse-parquet.ts';
 export type { TableFile } from './schema/samples.ts';
-
-/** @param named the columns that a query names, in lower case. They tell a header from data */
-export async function planTable(
-  files: readonly TableFile[],
-  format: TableFormat,
-  named: ReadonlySet<string> = new Set(),
-  { encoding, ...others }: TableOptions = {},
-): Promise<TableReading> {
-  // A decoder would replace what is not UTF-8 without a word.
-  const options: TableOptions = encoding === undefined || /^utf-?8$/i.test(encoding) ? others : { ...others, encoding };
-  const reading = format === 'csv' ? await planCsv(files, named, options) : await planJson(files, options);
-  return withTypes(options.encoding === undefined ? reading : { ...reading, encoding: options.encoding }, options, format);
-}
-
-const typeOf = (type: string): Pick<TableColumn, 'type' | 'isMixed'> =>
-  type.toLowerCase() === 'mixed' ? { type: 'VARCHAR', isMixed: true } : { type };
-
-/** Types that were set by hand hold whatever the values look like. JSON gets columns for keys that its samples lacked. */
-function withTypes(reading: TableReading, { types = {} }: TableOptions, format: TableFormat): TableReading {
-  const given = new Map(
-    Object.entries(types).map(([name, type]) => [name.toLowerCase(), { name, ...typeOf(type), isGiven: true as const }]),
-  );
-  const columns = reading.columns.map((column) => {
-    const set = given.get(column.name.toLowerCase());
-    given.delete(column.name.toLowerCase());
-    const { name, key, written } = column;
-    return set ? { ...set, name, ...(key === undefined ? {} : { key }), ...(written ? { written } : {}) } : column;
-  });
-  if (format === 'json') return { ...reading, columns: [...columns, ...given.values()] };
-  const unknown = [...given.values()].map(({ name }) => name);
-  const notes = unknown.length > 0 ? [`"types" names ${unknown.join(', ')}, which no file has`] : [];
-  return { ...reading, columns, ...(notes.length > 0 ? { notes: [...(reading.notes ?? []), ...notes] } : {}) };
-}

@@ -1,18 +1,15 @@
-/**
- * How the files of a table are read. That is decided once, from all files, and holds for everyone who reads a part of them. So a query gives the same rows
- * however its files are shared out.
- */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 
 /** Formats whose tables are found out by looking at the files. Parquet says it itself. */
-export type TableFormat = 'csv' | 'json';
+export type TextFormat = 'csv' | 'json';
 
-export const TABLES_CODES = ['InputCorrupt'] as const;
-export type TablesCode = (typeof TABLES_CODES)[number];
+/** Each is also a code of Fuxi, so a job fails with the same code. */
+export const DATASET_CODES = ['InvalidJob', 'InputNotFound', 'InputCorrupt', 'ProgramNotFound', 'ProgramFailed', 'StorageFailed'] as const;
+export type DatasetCode = (typeof DATASET_CODES)[number];
 
-export class TablesError extends FeitianError<TablesCode> {
-  static readonly codes = TABLES_CODES;
+export class DatasetError extends FeitianError<DatasetCode> {
+  static readonly codes = DATASET_CODES;
 }
 
 export interface TableColumn {
@@ -110,4 +107,28 @@ export type TableOptions = z.output<typeof tableOptionsSchema>;
 
 function isEncoding(name: string): boolean {
   return /^[a-z0-9_:.-]+$/i.test(name) && !/^utf-?16/i.test(name);
+}
+
+export type RecordFormat = { kind: 'lines' } | { kind: 'fixed'; bytes: number };
+/** Files that are tables. Only SQL reads and writes them. */
+export const TABLE_FORMATS = ['csv', 'json', 'parquet'] as const;
+export type TableFormat = (typeof TABLE_FORMATS)[number];
+/** `file`: each record is a whole file. */
+export type InputFormat = RecordFormat | { kind: TableFormat | 'file' };
+
+/** The Pangu path of a JSON file of type `SplitsFile`. A short list is given itself, which saves writing and reading a file. */
+export type Splits = string | SplitsFile;
+
+/** Ranges are `[file index, offset, length]`. A record belongs to the range that contains its first byte. Only with the format `file`, a range can be empty. */
+export interface SplitsFile {
+  files: string[];
+  /** The version of each file (`versionOf` in services/datasets/files-contract.ts). A reader fails if it finds another one. An empty version is not checked. */
+  versions?: string[];
+  /** The name of each file below the destination, for the operator `copy`. */
+  names?: string[];
+  /** Tells runners of earlier versions to decompress. Others look at the first bytes of each file. */
+  decompress?: boolean;
+  /** How the files are read as a table. Absent in plans of older versions, and for other formats. */
+  table?: TableReading;
+  instances: [number, number, number][][];
 }

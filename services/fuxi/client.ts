@@ -1,38 +1,8 @@
-/** What others use of Fuxi: they sign jobs, and read files as tables, exactly as the SQL of jobs does. */
+/** What other services use of Fuxi: signing jobs, the tasks of a query, and user-defined functions. */
 
-export { compressionOf, PACKING_BYTES, packingOf } from '../datasets/core/compression.ts';
-export { parseExactly, parseRounded } from '../datasets/core/duckdb-json.ts';
 export { valueKind } from './core/function-values.ts';
-export type { KnownRanges } from '../datasets/core/known-ranges.ts';
-export { inPartition } from '../datasets/core/needed-parts.ts';
 export { queryTasks } from './core/query-tasks.ts';
-export { isShared, pathOnNode } from '../datasets/core/shared-path.ts';
-export { type AskedTypes, withAskedTypes } from '../datasets/core/unlike-samples.ts';
-export { findFiles } from '../datasets/files/find-files.ts';
-export { findObjects } from '../datasets/files/find-objects.ts';
-export { hiddenFor } from '../datasets/files/hidden-files.ts';
-export { connectObjects } from '../datasets/files/object-files.ts';
-export { SharedFiles } from '../datasets/files/shared-files.ts';
 export { declareFunctions } from './functions/declare-functions.ts';
 export { type QueryLimit, queryLimit } from './query-limit.ts';
-export { decompress } from '../datasets/files/decompress.ts';
-export { FileInput, type Piece, type Storage } from '../datasets/files/input-files.ts';
-export { readSplits } from '../datasets/files/read-splits.ts';
 export { toJavaScript } from './runner/without-types.ts';
 export { jobChallenge, STATEMENT_MS, signedJob } from './sign-job.ts';
-export { type Database, duckDbMessage, openDatabase, quoted, quotedName, withFewCandidates, withoutSql } from '../datasets/duckdb/database.ts';
-export { castQuery, exactInParquet, exactRows } from '../datasets/parquet/exact-parquet.ts';
-export { LocalFiles, type UsedFiles } from '../datasets/duckdb/local-files.ts';
-export { chooseTypes, type QueryMisfit } from '../datasets/duckdb/needed-types.ts';
-export { endOf } from '../datasets/parquet/parquet-pieces.ts';
-export { parquetQuery } from '../datasets/parquet/parquet-table.ts';
-export { planParquet } from '../datasets/parquet/plan-parquet.ts';
-export { filesOf } from './sql/plan-sql.ts';
-export { openPlanner, type Planner } from '../datasets/duckdb/planner.ts';
-export { type Node, nodesIn, type QueryFacts, queryFacts } from '../datasets/duckdb/query-facts.ts';
-export { readsOf } from '../datasets/duckdb/query-reads.ts';
-export { sortedAsNumbers } from '../datasets/duckdb/sort-as-numbers.ts';
-export { openTable, type SourceTable } from '../datasets/duckdb/source-tables.ts';
-export { type NeededParts, type SparseTable, sparseTable } from '../datasets/parquet/sparse-parquet.ts';
-export type { Partitions } from '../datasets/duckdb/stand-ins.ts';
-export { makeStandIn } from '../datasets/duckdb/stand-ins.ts';

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
+import type { InputFormat, RecordFormat, Splits, TableFormat } from '../datasets/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
-import type { TableReading } from '../datasets/contract.ts';
 import type { SortOrder } from './core/sort-options.ts';
 
 export { type TableOptions, tableOptionsSchema } from '../datasets/contract.ts';
@@ -107,13 +107,6 @@ export interface Winners {
   exceptions: Record<string, number>;
 }
 
-export type RecordFormat = { kind: 'lines' } | { kind: 'fixed'; bytes: number };
-/** Files that are tables. Only SQL reads and writes them. */
-export const TABLE_FORMATS = ['csv', 'json', 'parquet'] as const;
-export type TableFormat = (typeof TABLE_FORMATS)[number];
-/** `file`: each record is a whole file. */
-export type InputFormat = RecordFormat | { kind: TableFormat | 'file' };
-
 /**
  * How records get from the instances of one task to those of the next. `hash`: by the hash of their keys. `range`: instance n gets the n-th range of keys.
  * `one-to-one`: instance n gets what instance n wrote, in that order. `broadcast`: each instance gets all records.
@@ -160,23 +153,6 @@ export type OneOutput =
   | { kind: 'shuffle'; directory: string; partitions: number; by?: Shuffle; asIs?: true; verbatim?: true }
   /** One file per attempt at `attemptPath(directory, …)`, published when the job is done. `format`: of a table that SQL writes. @default lines */
   | { kind: 'files'; directory: string; format?: TableFormat };
-
-/** The Pangu path of a JSON file of type `SplitsFile`. A short list is given itself, which saves writing and reading a file. */
-export type Splits = string | SplitsFile;
-
-/** Ranges are `[file index, offset, length]`. A record belongs to the range that contains its first byte. Only with the format `file`, a range can be empty. */
-export interface SplitsFile {
-  files: string[];
-  /** The version of each file (`versionOf` in services/datasets/files-contract.ts). A reader fails if it finds another one. An empty version is not checked. */
-  versions?: string[];
-  /** The name of each file below the destination, for the operator `copy`. */
-  names?: string[];
-  /** Tells runners of earlier versions to decompress. Others look at the first bytes of each file. */
-  decompress?: boolean;
-  /** How the files are read as a table. Absent in plans of older versions, and for other formats. */
-  table?: TableReading;
-  instances: [number, number, number][][];
-}
 
 export type Program =
   | { command: string[] }

@@ -2,8 +2,7 @@
  * A query that was cut into *stages*. Each stage is a task with the operator `query`, and each of its instances runs the same SQL over its own part of the rows.
  * Stages exchange rows as Parquet through the shuffle.
  */
-import type { TableColumn } from '../datasets/contract.ts';
-import type { SplitsFile } from './contract.ts';
+import type { SplitsFile, TableColumn } from '../datasets/contract.ts';
 
 /** The plan of each query lies in a directory of its own below this one. */
 export const QUERIES_DIRECTORY = '/.odps/queries';

@@ -1,6 +1,5 @@
 import type { Problem } from '../base/problems.ts';
-import type { TableOptions, TableReading } from '../datasets/contract.ts';
-import type { SplitsFile, TableFormat } from './contract.ts';
+import type { SplitsFile, TableFormat, TableOptions, TableReading } from '../datasets/contract.ts';
 import type { Job } from './core/document.ts';
 import type { QueryPlan, QueryTablePlan } from './query-contract.ts';
 

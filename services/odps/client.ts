@@ -1,5 +1,3 @@
-/** What other subsystems use of ODPS: OSS serves tables to other engines, and jobs split their queries into stages. */
-export { answerCatalogue } from './iceberg/answer-catalogue.ts';
-export { TABLES_BUCKET } from './iceberg/locations.ts';
-export { type ObjectsContext, openObject } from './iceberg/open-object.ts';
+/** What others use of ODPS: object storage serves its tables to other engines, and jobs split their queries into stages. */
+export { type IcebergHandler, icebergHandler } from './iceberg/handler.ts';
 export { createTaskCutter } from './stages/cut-task.ts';

@@ -1,4 +1,4 @@
-import type { Storage } from '../fuxi/client.ts';
+import type { Storage } from '../datasets/client.ts';
 
 interface Readable {
   read(position: number, length: number): Promise<Buffer>;

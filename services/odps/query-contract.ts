@@ -1,6 +1,7 @@
 /** Large queries run as the workflow `odpsQuery`. Any Temporal client can start it, with one JSON document. */
 import { z } from 'zod';
-import { type JobProgress, type JobResult, TABLE_FORMATS } from '../fuxi/contract.ts';
+import { TABLE_FORMATS } from '../datasets/contract.ts';
+import type { JobProgress, JobResult } from '../fuxi/contract.ts';
 
 export const ODPS_QUERY = 'odpsQuery';
 

@@ -56,5 +56,4 @@ export const ossRole = {
     },
   },
   settings,
-  load: async () => (await import('./server.ts')).start,
-} as const satisfies Role;
+} as const satisfies Omit<Role, 'load'>;

@@ -1,10 +1,11 @@
 import { createFindKey, ensureClusterKey } from '../access-keys/client.ts';
-import { createLogger, type Logger } from '../base/log.ts';
+import { createLogger } from '../base/log.ts';
 import { measureRequests } from '../base/measure-requests.ts';
 import { createMetrics } from '../base/metrics.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { implement } from '../kuafu/server.ts';
+import type { IcebergHandler } from '../odps/client.ts';
 import { runRole } from '../roles/client.ts';
+import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
 import { adminHandlers } from './admin/handlers.ts';
 import { OSS_SERVICE, ossService } from './contract.ts';
 import { filesHandlers } from './files/handlers.ts';
@@ -18,10 +19,9 @@ import { credentialsFor } from './work/credentials.ts';
 import { workHandlers } from './work/handlers.ts';
 import { ossWorkService } from './work-contract.ts';
 
-export const start: StartRole = (config) => startOss(config);
-
 /** Starts the role `oss`. All state is in Postgres, Pangu and Nuwa, so any number of processes can run. */
-export function startOss(config: RoleConfig, log: Logger = createLogger({ role: OSS_SERVICE })): Promise<RunningRole & { s3: string }> {
+export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<RunningRole> {
+  const log = createLogger({ role: OSS_SERVICE });
   const { cluster, endpoint, onPortTaken } = config;
   const { region = 'local', domains = ['localhost'] } = (config.settings ?? {}) as Partial<OssSettings>;
   return runRole(config, { service: OSS_SERVICE, log }, async ({ nuwa, openDatabase, openPangu, closing }) => {
@@ -33,7 +33,7 @@ export function startOss(config: RoleConfig, log: Logger = createLogger({ role: 
     closing(reportBuckets({ db, log }));
     const s3 = await serveS3({
       store,
-      tables: { db, pangu },
+      tables: { iceberg, db, pangu },
       findKey: createFindKey(db, clusterKey),
       measure: measureRequests(createMetrics(OSS_METRICS)),
       ...endpoint,
@@ -50,7 +50,6 @@ export function startOss(config: RoleConfig, log: Logger = createLogger({ role: 
         implement(ossFilesService, filesHandlers({ store })),
         implement(ossWorkService, workHandlers({ store, log, nowMs: Date.now, ...credentialsFor(clusterKey) })),
       ],
-      begin: () => ({ s3: s3.endpoint }),
     };
   });
 }

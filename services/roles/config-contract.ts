@@ -1,3 +1,4 @@
+import type { EndpointAddress } from '../base/serve-endpoint.ts';
 import type { RolloutPort } from '../dayu/contract.ts';
 import type { WorkflowPort } from '../fuxi/contract.ts';
 import type { Guard } from '../kuafu/guard-contract.ts';
@@ -65,12 +66,7 @@ export interface RoleConfig {
   /** Address of this process's metrics endpoint, `host:port`; port 0 chooses a free one. It is served by the code that starts the roles, not by the role. */
   metrics?: string;
   /** The listener for clients outside the cluster. */
-  endpoint?: {
-    /** `host:port`; port 0 chooses a free one. @default 127.0.0.1:0 */
-    listen?: string;
-    /** PEM files. @default no TLS */
-    tls?: { certificateFile: string; keyFile: string };
-  };
+  endpoint?: EndpointAddress;
   /** The values of the role's own settings, which its `config-contract.ts` declares. */
   settings?: Readonly<Record<string, unknown>>;
   /** Called when the role is ready but its port is still held by the process it replaces. If unset, a port in use fails the start. */

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createWorkflowPort } from '../../infra/temporal/workflow-port.ts';
 import { openDatabase } from '../../services/base/database.ts';
 import { newId } from '../../services/base/ids.ts';
-import { connectObjects } from '../../services/fuxi/client.ts';
+import { connectObjects } from '../../services/datasets/client.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import type { StageProgress } from '../../services/odps/contract.ts';
 import { createSqlEngine } from '../../services/odps/engine/engine.ts';

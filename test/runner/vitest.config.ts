@@ -7,7 +7,7 @@ import { LongestFirst } from './order.ts';
 const CLUSTERS = 'test/cluster/**/*.test.ts';
 
 export default defineConfig({
-  root: fileURLToPath(new URL('..', import.meta.url)),
+  root: fileURLToPath(new URL('../..', import.meta.url)),
   test: {
     projects: [
       // `npm test`. Small files wait for disks and timers a third of their time, so use one more worker than there are cores.

@@ -8,7 +8,7 @@ import { type Archive, makeArchive } from '../../../services/dayu/package/make-a
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import type { Sources } from './find-sources.ts';
 
-const RUNTIME = new URL('../../../../services/ace/runtime/', import.meta.url);
+const RUNTIME = new URL('../../../services/ace/runtime/', import.meta.url);
 const RUNTIME_FILES = [
   'run.sh',
   'localhost-names.cjs',

@@ -7,20 +7,20 @@ import { processName } from '../../cluster/process-run.ts';
 import { readRecord } from '../../cluster/record.ts';
 import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
-import { asTyped } from '../../terminal/action.ts';
-import { describeArchive, readArchive } from '../backup/archive-view.ts';
 import { inCluster, type Membership } from '../../connect/cluster.ts';
-import { colors as pc } from '../../terminal/colors.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { describeMissingProcesses, describeSilent, silentProcesses } from './missing-processes.ts';
-import { describeMissingServices } from '../dayu/missing-services.ts';
-import { asAddress, callingServers } from '../nuwa/nuwa-verb.ts';
 import { askGroup, type GroupView, viewAsJson, viewOf } from '../../connect/nuwa-group.ts';
-import { describeStillPaused } from '../backup/paused-view.ts';
-import { shownAddresses } from './shown-addresses.ts';
+import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
+import { asTyped } from '../../terminal/action.ts';
+import { colors as pc } from '../../terminal/colors.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatMs, formatTime } from '../../terminal/units.ts';
+import { describeArchive, readArchive } from '../backup/archive-view.ts';
+import { describeStillPaused } from '../backup/paused-view.ts';
+import { describeMissingServices } from '../dayu/missing-services.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { describeMissingProcesses, describeSilent, silentProcesses } from './missing-processes.ts';
+import { shownAddresses } from './shown-addresses.ts';
 
 export function register(program: Command): void {
   verb(

@@ -1,10 +1,11 @@
 import { z } from 'zod';
 import { defineService, type KuafuClient, KuafuError, method, type ServiceContract } from '../../../services/kuafu/contract.ts';
 import { reflectionService, type ServiceDescription } from '../../../services/kuafu/reflection-contract.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { clusterIn, inCluster } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { asAddress, callingServers, schemeOf } from '../nuwa/nuwa-verb.ts';
+import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { schemeOf } from '../nuwa/nuwa-verb.ts';
 
 /** Calls without a contract: reads the methods that a server describes, and calls them by name. */
 export async function atAddress<T>(dir: string, address: string, use: (kuafu: KuafuClient, address: string) => Promise<T>): Promise<T> {

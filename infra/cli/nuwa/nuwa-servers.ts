@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
 import type { ServerStatus } from '../../../services/nuwa/contract.ts';
-import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { clusterIn } from '../../connect/cluster.ts';
-import { asAddress, type NuwaOptions, nuwaVerb, onServers, schemeOf, withServers } from './nuwa-verb.ts';
 import { askGroup, assertAnswered, atLeader, type GroupView, groupTable, silenceOf, viewAsJson, viewOf } from '../../connect/nuwa-group.ts';
-import { strictProblemsOf } from './nuwa-health.ts';
+import { asAddress } from '../../connect/nuwa-servers.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
+import { strictProblemsOf } from './nuwa-health.ts';
+import { type NuwaOptions, nuwaVerb, onServers, schemeOf, withServers } from './nuwa-verb.ts';
 
 type Members = ServerStatus['members'];
 

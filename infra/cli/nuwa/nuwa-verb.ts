@@ -1,4 +1,5 @@
 /** How the `feitian nuwa` commands reach a group: that of the local cluster, or any other by the addresses of its servers. */
+
 import { type Command, Option } from 'commander';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { silentLogger } from '../../../services/base/log.ts';
@@ -6,11 +7,12 @@ import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import type { Identity } from '../../../services/kuafu/guard-contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { answerOn } from '../../terminal/answer.ts';
 import { clusterIn } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { commandCertificate } from '../../connect/machine-tls.ts';
+import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { answerOn } from '../../terminal/answer.ts';
 import { readInput } from '../../terminal/read-input.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 
@@ -57,8 +59,6 @@ export async function groupOf({ dir, nuwa }: NuwaOptions): Promise<Group> {
     identity: await commandIdentity(own),
   };
 }
-
-export const asAddress = (text: string, scheme: 'tcp' | 'tls' = 'tcp'): string => (text.includes('://') ? text : `${scheme}://${text}`);
 
 /** The scheme of addresses that are given without one: TLS if there is a certificate. */
 export const schemeOf = (cluster: Pick<ClusterInfo, 'tls'> | undefined): 'tcp' | 'tls' => (commandCertificate(cluster) ? 'tls' : 'tcp');
@@ -108,16 +108,6 @@ function withHint(error: unknown, { nuwa }: NuwaOptions): unknown {
 export async function withServers<T>(options: NuwaOptions, use: (kuafu: KuafuClient, addresses: string[]) => Promise<T>): Promise<T> {
   const { addresses, identity } = await groupOf(options);
   return await callingServers(identity, (kuafu) => use(kuafu, addresses));
-}
-
-export async function callingServers<T>(identity: Identity | undefined, use: (kuafu: KuafuClient) => Promise<T>): Promise<T> {
-  const { createKuafuClient } = await import('../../../services/kuafu/client.ts');
-  const kuafu = createKuafuClient({ identity, log: silentLogger });
-  try {
-    return await use(kuafu);
-  } finally {
-    await kuafu.close();
-  }
 }
 
 /** Verbs that read or change the tree. */

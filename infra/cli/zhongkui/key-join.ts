@@ -12,12 +12,12 @@ import { authorityFiles } from '../../../services/zhongkui/client.ts';
 import { parseJoinToken } from '../../../services/zhongkui/core/join-token.ts';
 import { joinService } from '../../../services/zhongkui/join-contract.ts';
 import { layoutOf } from '../../cluster/layout.ts';
+import { asAddress } from '../../connect/nuwa-servers.ts';
 import { joinHere } from '../../security/join-here.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
-import { collect, durationOption } from '../shared/arguments.ts';
-import { asAddress } from '../nuwa/nuwa-verb.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 import { formatMs } from '../../terminal/units.ts';
+import { collect, durationOption } from '../shared/arguments.ts';
 import { makingVerb, type VerbOptions, verb } from '../shared/verb.ts';
 
 /** `feitian key join-token` and `join`: a one-time token is created on the host with the certificate authority, and redeemed on the new host. */

@@ -1,4 +1,4 @@
-import type { InputFormat } from '../../fuxi/contract.ts';
+import type { InputFormat } from '../contract.ts';
 
 /**
  * How files of each format are read. `text` is decompressed, and has no byte-order mark. `cut` says where a file can be cut: of a CSV file that is unknown,

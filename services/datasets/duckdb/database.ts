@@ -3,7 +3,7 @@
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import { DatasetError } from '../contract.ts';
 
 /** DuckDB's share of the memory of a container. The rest is for the process itself, and for records that a shuffle sorts. */
 export const MEMORY_SHARE = 0.5;
@@ -68,7 +68,7 @@ async function loadDuckDb(): Promise<typeof import('@duckdb/node-api')> {
   } catch (error) {
     const system = `${process.platform} ${process.arch}`;
     const reason = messageOf(error).split('\n', 1)[0];
-    throw new FuxiError(
+    throw new DatasetError(
       'ProgramNotFound',
       `SQL needs DuckDB, the npm package @duckdb/node-api, which can't be loaded here (${system}): ${reason}`,
       {

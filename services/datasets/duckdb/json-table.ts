@@ -1,6 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { TableColumn, TableReading } from '../contract.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import { DatasetError } from '../contract.ts';
 import { unlikeSamples } from '../core/unlike-samples.ts';
 import { quoted, quotedName } from './database.ts';
 import type { StoredFiles } from './store-input.ts';
@@ -69,7 +69,7 @@ async function refuseOtherKeys(
   const keys = found.getRows().map(([key]) => String(key));
   if (keys.length === 0) return;
   const types = Object.fromEntries(keys.map((key) => [key, 'text']));
-  throw new FuxiError('InputCorrupt', unlikeSamples(`there is a key ${JSON.stringify(keys[0])}`, types, input));
+  throw new DatasetError('InputCorrupt', unlikeSamples(`there is a key ${JSON.stringify(keys[0])}`, types, input));
 }
 
 /** DuckDB's default limit. A higher one needs more memory. */

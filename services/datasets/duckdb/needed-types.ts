@@ -3,8 +3,8 @@
  * its values. If the query does arithmetic on it, it becomes numeric. The choice depends only on the query and the plan, so all instances agree.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { textNote } from '../client.ts';
 import type { TableColumn } from '../contract.ts';
+import { textNote } from '../core/other-spellings.ts';
 import { queryProblem } from './check-query.ts';
 import { duckDbMessage, quoted, quotedName } from './database.ts';
 import { hasNumbersInText } from './numbers-in-text.ts';

@@ -1,9 +1,9 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { planTable, type TableFile } from '../client.ts';
-import { type TableReading, TablesError } from '../contract.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import type { TableReading } from '../contract.ts';
 import type { Piece } from '../files/input-files.ts';
+import { planTable } from '../schema/plan-table.ts';
+import type { TableFile } from '../schema/samples.ts';
 import { storeFiles } from './store-input.ts';
 
 const BLOCK_BYTES = 2 << 20;
@@ -27,7 +27,7 @@ export async function lookAtOwnFiles(
       return { path: source, size, isCompressed: false, read: (start, length) => read(path, start, length) };
     }),
   );
-  const reading = await planTable(found, format, named).catch(explained);
+  const reading = await planTable(found, format, named);
   async function* rows(): AsyncGenerator<Piece> {
     for (const { path, source } of files) {
       let first = true;
@@ -38,9 +38,4 @@ export async function lookAtOwnFiles(
     }
   }
   return { reading, rows: rows(), files: files.map(({ source }) => source) };
-}
-
-export function explained(error: unknown): never {
-  if (error instanceof TablesError) throw new FuxiError('InputCorrupt', error.reason, { cause: error });
-  throw error;
 }

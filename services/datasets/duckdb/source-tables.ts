@@ -4,14 +4,14 @@
  */
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import type { CsvForm, TableColumn } from '../contract.ts';
-import { FuxiError, type SplitsFile } from '../../fuxi/contract.ts';
+import type { CsvForm, SplitsFile, TableColumn } from '../contract.ts';
+import { DatasetError } from '../contract.ts';
 import type { Piece } from '../files/input-files.ts';
-import type { InputCounts, OpenInput } from '../../fuxi/runner/parts.ts';
+import type { InputCounts, OpenInput } from '../files/open-input.ts';
+import { openParquet } from '../parquet/parquet-table.ts';
 import { quoted, quotedName } from './database.ts';
 import { fillFromJson } from './json-table.ts';
-import { explained, lookAtOwnFiles } from './own-files.ts';
-import { openParquet } from '../parquet/parquet-table.ts';
+import { lookAtOwnFiles } from './own-files.ts';
 import type { QueryFacts } from './query-facts.ts';
 import { storeCsv, storedName } from './store-csv.ts';
 import { storeFiles, storeLines, storePairs } from './store-input.ts';
@@ -57,7 +57,7 @@ export async function openTable(
       },
     };
   if (format === 'parquet') return openParquet(connection, name, pieces, directory, plan?.table?.columns ?? []);
-  if (format !== 'csv' && format !== 'json') throw new FuxiError('InvalidJob', `SQL does not read the format ${format}`);
+  if (format !== 'csv' && format !== 'json') throw new DatasetError('InvalidJob', `SQL does not read the format ${format}`);
   const known = plan?.table;
   const { reading, rows, files } = known
     ? {
@@ -76,7 +76,7 @@ export async function openTable(
   const fill = async (counts: InputCounts): Promise<void> => {
     const decoded = inUtf8(rows, (file) => formOf(file)?.encoding ?? reading.encoding);
     if (format === 'csv') {
-      await storeCsv(decoded, reading.columns, formOf, path, counts, name).catch(explained);
+      await storeCsv(decoded, reading.columns, formOf, path, counts, name);
       await view(`select ${reading.columns.map(storedColumn).join(', ')} from read_parquet(${quoted(path)})`);
     } else await fillFromJson(connection, name, reading, await storeFiles(decoded, format, directory, counts), facts.isStar);
   };

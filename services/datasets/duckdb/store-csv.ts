@@ -1,10 +1,14 @@
-import { CsvRows, holdsOf, kindsOf, notUtf8, pathValue, ROW_BYTES_MAX, rowProblem } from '../client.ts';
-import { type CsvForm, type TableColumn, TablesError } from '../contract.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import { type CsvForm, DatasetError, type TableColumn } from '../contract.ts';
+import { holdsOf } from '../core/column-kinds.ts';
+import { rowProblem } from '../core/csv-row-problem.ts';
+import { CsvRows, ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { NO_BYTES } from '../core/memory.ts';
+import { pathValue } from '../core/path-columns.ts';
 import { unlikeSamples } from '../core/unlike-samples.ts';
+import { kindsOf } from '../core/value-kinds.ts';
 import type { Piece } from '../files/input-files.ts';
-import type { InputCounts } from '../../fuxi/runner/parts.ts';
+import type { InputCounts } from '../files/open-input.ts';
+import { notUtf8 } from '../schema/letters.ts';
 import { TextTable } from './text-table.ts';
 
 /** Numeric types, which can be widened to double if a number does not fit. */
@@ -43,7 +47,7 @@ export async function storeCsv(
   }
   file?.end();
   table.close();
-  if (unlike.first !== undefined) throw new FuxiError('InputCorrupt', unlikeSamples(unlike.first, unlike.types, input));
+  if (unlike.first !== undefined) throw new DatasetError('InputCorrupt', unlikeSamples(unlike.first, unlike.types, input));
 }
 
 /** Columns with a value that doesn't fit the type inferred from samples. All are collected, because the job must be run again. */
@@ -81,7 +85,7 @@ class CsvFile {
       const { cells, row } = this.#rows;
       if (row === 1 && header) return;
       const problem = rowProblem(cells, this.#width);
-      if (problem) throw new TablesError('InputCorrupt', `${path}, row ${row}: ${problem}`);
+      if (problem) throw new DatasetError('InputCorrupt', `${path}, row ${row}: ${problem}`);
       for (let i = 0; i < places.length; i++) {
         const place = places[i]!;
         const isEscaped = cells.escaped[i] !== 0;
@@ -102,7 +106,7 @@ class CsvFile {
     const above = Math.min(this.#skip, end - start);
     this.#skip -= above;
     if (this.#rows.push(block, start + above, end)) return;
-    throw new TablesError(
+    throw new DatasetError(
       'InputCorrupt',
       `${this.#path}, row ${this.#rows.row + 1}: it is longer than ${ROW_BYTES_MAX >> 20} MiB; perhaps a quote is never closed`,
     );

@@ -3,12 +3,12 @@ import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { textOfBytes } from '../client.ts';
 import { countNewlines } from '../core/bytes.ts';
 import type { Cursor } from '../core/cursor.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import type { Piece } from '../files/input-files.ts';
-import type { InputCounts } from '../../fuxi/runner/parts.ts';
+import type { InputCounts } from '../files/open-input.ts';
+import { textOfBytes } from '../schema/letters.ts';
 import { TextTable } from './text-table.ts';
 
 /** Yield to the event loop this often, so that progress gets reported. */

@@ -1,7 +1,8 @@
 /** SQL fragments for reading files on the local disk with DuckDB. */
-import { pathValue } from '../client.ts';
+
 import type { TableColumn } from '../contract.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import { DatasetError } from '../contract.ts';
+import { pathValue } from '../core/path-columns.ts';
 import { duckDbMessage, quoted, quotedName, withoutSql } from './database.ts';
 import type { StoredFile } from './store-input.ts';
 
@@ -40,11 +41,11 @@ export function refuseFiles(error: unknown, files: readonly StoredFile[]): never
   const named = files.find(({ path }) => message.includes(path));
   const [first] = files;
   const where = named?.source ?? (files.length === 1 ? first!.source : `one of ${files.length} files, such as ${first!.source}`);
-  throw new FuxiError('InputCorrupt', `${where}: ${named ? message.replaceAll(named.path, named.source) : message}`, { cause: error });
+  throw new DatasetError('InputCorrupt', `${where}: ${named ? message.replaceAll(named.path, named.source) : message}`, { cause: error });
 }
 
-export const outOfMemory = (message: string, cause: unknown): FuxiError =>
-  new FuxiError(
+export const outOfMemory = (message: string, cause: unknown): DatasetError =>
+  new DatasetError(
     'ProgramFailed',
     `${message}\nGive it more: "resources.memoryMiB" of the task, or "memoryMiB" in the document of an odpsQuery. Half of that is for DuckDB`,
     { cause },

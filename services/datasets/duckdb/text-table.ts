@@ -1,10 +1,10 @@
 /** Writes a local Parquet file of text columns (see services/datasets/core/parquet.ts). DuckDB accepts only UTF-8, so other bytes are decoded as Windows-1252. */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { textOfBytes } from '../client.ts';
 import { copyBytes } from '../core/bytes.ts';
 import { allocate, grown } from '../core/memory.ts';
 import { PARQUET_MARK, pageHeader, parquetFooter, type RowGroup } from '../core/parquet.ts';
+import { textOfBytes } from '../schema/letters.ts';
 
 /** Row group size. Each DuckDB thread reads one group: larger ones need more memory, smaller ones more time. */
 const GROUP_BYTES = 4 << 20;

@@ -1,5 +1,5 @@
-import { numberPattern } from '../client.ts';
 import type { NumberSpelling, Spelling, TableColumn } from '../contract.ts';
+import { numberPattern } from '../core/number-spellings.ts';
 import { quoted } from './database.ts';
 
 /** A double represents every number of this many digits exactly. */

@@ -6,7 +6,8 @@
  */
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
-import { FuxiError, type InputFormat, type Splits } from '../../fuxi/contract.ts';
+import type { InputFormat, Splits } from '../contract.ts';
+import { DatasetError } from '../contract.ts';
 import { type Compression, PACKING_BYTES, type Packing, packingOf } from '../core/compression.ts';
 import { formatFacts } from '../core/formats.ts';
 import { NO_BYTES } from '../core/memory.ts';
@@ -14,12 +15,12 @@ import { isObject } from '../core/object-path.ts';
 import { type RangeTrimmer, trimFixed, trimLines } from '../core/records.ts';
 import { isShared } from '../core/shared-path.ts';
 import { textStart } from '../core/text-start.ts';
+import { fromUtf16 } from './from-utf16.ts';
+import { inputFailure } from './input-failure.ts';
 import type { ObjectFile, ObjectFiles } from './object-files.ts';
+import { type PlannedFiles, readSplits } from './read-splits.ts';
 import type { SharedFile } from './shared-file.ts';
 import { SharedFiles } from './shared-files.ts';
-import { inputFailure } from '../../fuxi/runner/failures.ts';
-import { fromUtf16 } from './from-utf16.ts';
-import { type PlannedFiles, readSplits } from './read-splits.ts';
 import { refusePacked, textPieces } from './text-pieces.ts';
 
 /** Large enough that the cost per request does not matter, small enough for a container's memory. */
@@ -89,7 +90,7 @@ export class FileInput {
     const planned: PlannedFiles = typeof splits === 'string' ? await this.#readSplits(splits) : splits;
     const { files, versions, instances, leftOut = [] } = planned;
     const ranges = instances[instance];
-    if (!ranges) throw new FuxiError('InputNotFound', `the list of splits has no instance ${instance}`);
+    if (!ranges) throw new DatasetError('InputNotFound', `the list of splits has no instance ${instance}`);
     // One log is enough.
     if (instance === 0) for (const told of leftOut) process.stderr.write(`feitian: ${told}\n`);
     const opening: Promise<OpenRange>[] = [];
@@ -162,7 +163,7 @@ export class FileInput {
     if (this.#checked.has(path)) return;
     const { size } = await this.#pangu.stat(path);
     if (size % recordBytes !== 0)
-      throw new FuxiError('InputCorrupt', `${path} has ${size} bytes, which is not a multiple of the record length ${recordBytes}`);
+      throw new DatasetError('InputCorrupt', `${path} has ${size} bytes, which is not a multiple of the record length ${recordBytes}`);
     this.#checked.add(path);
   }
 
@@ -208,7 +209,7 @@ export class FileInput {
     } catch (error) {
       if (error instanceof FeitianError) throw inputFailure(error, path);
       const why = `it begins as a file that is ${packing === 'utf-16' ? 'in UTF-16' : `packed with ${packing}`}, but then: ${messageOf(error)}`;
-      throw new FuxiError('InputCorrupt', `${path} is damaged: ${why}`, { cause: error });
+      throw new DatasetError('InputCorrupt', `${path} is damaged: ${why}`, { cause: error });
     }
   }
 
@@ -260,6 +261,6 @@ async function close({ file, reads, path }: OpenRange): Promise<void> {
   try {
     await file.close();
   } catch (error) {
-    throw new FuxiError('StorageFailed', `could not close ${path}: ${messageOf(error)}`, { cause: error });
+    throw new DatasetError('StorageFailed', `could not close ${path}: ${messageOf(error)}`, { cause: error });
   }
 }

@@ -3,7 +3,7 @@ import { hasCode } from '../../base/errors.ts';
 import type { KuafuClient, ServiceClient } from '../../kuafu/contract.ts';
 import { OSS_SERVICE } from '../../oss/contract.ts';
 import { ossFilesService, READ_BYTES_MAX } from '../../oss/files-contract.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import { DatasetError } from '../contract.ts';
 import { parseObjectPath } from '../core/object-path.ts';
 
 export interface ObjectFile {
@@ -49,7 +49,7 @@ export class ObjectFiles {
       );
       return pieces.length === 1 ? pieces[0]!.attachment : Buffer.concat(pieces.map(({ attachment }) => attachment));
     } catch (error) {
-      if (hasCode(error, 'NoSuchObject')) throw new FuxiError('InputCorrupt', error.reason, { cause: error });
+      if (hasCode(error, 'NoSuchObject')) throw new DatasetError('InputCorrupt', error.reason, { cause: error });
       throw error;
     }
   }

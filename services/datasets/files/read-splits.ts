@@ -1,7 +1,7 @@
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { Splits, SplitsFile } from '../../fuxi/contract.ts';
+import type { Splits, SplitsFile } from '../contract.ts';
 import type { LeftOut } from '../core/left-out.ts';
-import { storageFailure } from '../../fuxi/runner/failures.ts';
+import { readFailure } from './input-failure.ts';
 
 export type PlannedFiles = SplitsFile & LeftOut;
 
@@ -10,6 +10,6 @@ export async function readSplits(pangu: PanguClient, splits: Splits): Promise<Pl
   try {
     return JSON.parse((await pangu.readFile(splits)).toString('utf8'));
   } catch (error) {
-    throw storageFailure(error, `read the list of splits ${splits}`);
+    throw readFailure(error, `the list of splits ${splits}`);
   }
 }

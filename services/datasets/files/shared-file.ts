@@ -1,7 +1,7 @@
 import type { Stats } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { PanguError } from '../../pangu/contract.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import { DatasetError } from '../contract.ts';
 import { allocate } from '../core/memory.ts';
 import { type FoundFile, versionOf } from '../files-contract.ts';
 
@@ -38,7 +38,7 @@ export class SharedFile {
   async check(): Promise<void> {
     const found = await this.#handle.stat();
     if (found.isFile() && versionOf(foundFile(this.#path, found)) === this.#version) return;
-    throw new FuxiError(
+    throw new DatasetError(
       'InputCorrupt',
       `${this.#path} was changed after the job had found it; start the job again when nothing writes to it`,
     );
@@ -58,7 +58,7 @@ export function foundFile(path: string, found: Stats): FoundFile {
 /** Translates file system errors into Pangu's error codes. */
 export function explained(error: unknown, path: string): unknown {
   const { code, message } = error as NodeJS.ErrnoException;
-  if (error instanceof PanguError || error instanceof FuxiError) return error;
+  if (error instanceof PanguError || error instanceof DatasetError) return error;
   if (code === 'ENOENT') return new PanguError('ENOENT', `there is no ${path}`, { cause: error });
   if (code === 'ENOTDIR' || code === 'EISDIR' || code === 'ENAMETOOLONG')
     return new PanguError(code, `${path}: ${message}`, { cause: error });

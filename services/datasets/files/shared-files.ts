@@ -11,7 +11,7 @@ import { Readable } from 'node:stream';
 import { inParallel } from '../../base/in-parallel.ts';
 import { type GlobEntry, glob } from '../../pangu/client.ts';
 import { PanguError } from '../../pangu/contract.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import { DatasetError } from '../contract.ts';
 import { bytesOfName, textOfName } from '../core/file-names.ts';
 import { pathOnNode, sharedPath } from '../core/shared-path.ts';
 import type { FoundFile, SharedStore } from '../files-contract.ts';
@@ -79,7 +79,7 @@ export class SharedFiles implements SharedStore {
       await handle?.close();
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw explained(error, path);
       const why = 'it was removed after the job had found it, or this node does not see its directory';
-      throw new FuxiError('InputNotFound', `${path} is not there: ${why}`, { cause: error });
+      throw new DatasetError('InputNotFound', `${path} is not there: ${why}`, { cause: error });
     }
   }
 

@@ -1,4 +1,4 @@
-import { FuxiError } from '../../fuxi/contract.ts';
+import { DatasetError } from '../contract.ts';
 import { PACKING_BYTES, type Packing, packingOf } from '../core/compression.ts';
 import { textStart } from '../core/text-start.ts';
 import type { Piece } from './input-files.ts';
@@ -33,7 +33,7 @@ export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean):
 /** Errors: InputCorrupt. */
 export function refusePacked(path: string, packing: Packing, within = ''): never {
   const { what, todo } = packing.kind === 'other' ? packing : { what: `packed with ${packing.kind}`, todo: 'unpack it first' };
-  throw new FuxiError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${todo}`);
+  throw new DatasetError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${todo}`);
 }
 
 function withoutMark(piece: Piece, lines: boolean): Piece {
@@ -41,7 +41,7 @@ function withoutMark(piece: Piece, lines: boolean): Piece {
   if (packing) refusePacked(piece.path, packing, 'is packed, and what is in it ');
   const text = textStart(piece.block, piece.start);
   if (text.kind === 'utf-16')
-    throw new FuxiError('InputCorrupt', `${piece.path} is UTF-16 text, but jobs need UTF-8; convert it with: iconv -f UTF-16 -t UTF-8`);
+    throw new DatasetError('InputCorrupt', `${piece.path} is UTF-16 text, but jobs need UTF-8; convert it with: iconv -f UTF-16 -t UTF-8`);
   const start = piece.start + text.markBytes;
   if (lines) warnOfLoneReturns(piece.block.subarray(start, Math.min(piece.end, start + LOOK_BYTES)), piece.path);
   return { ...piece, start };

@@ -5,13 +5,13 @@
  */
 import { open, readFile, writeFile } from 'node:fs/promises';
 import { inParallel } from '../../base/in-parallel.ts';
-import type { TableFile } from '../client.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import { DatasetError } from '../contract.ts';
 import { chooseRowGroups, type GroupRange } from '../core/chosen-row-groups.ts';
 import type { KnownRanges } from '../core/known-ranges.ts';
 import type { ParquetFooter, RowGroup } from '../core/parquet-footer.ts';
 import type { Place } from '../core/thrift-reader.ts';
 import type { LocalFile, UsedFiles } from '../duckdb/local-files.ts';
+import type { TableFile } from '../schema/samples.ts';
 import { type ParsedFooter, parsedFooter } from './parsed-footers.ts';
 import { readEnd } from './plan-parquet.ts';
 
@@ -108,7 +108,7 @@ export async function fetchPiece(
       () => true,
       async ({ start, end }) => {
         const written = await write(local, 'r+', file.read(start, end - start), start);
-        if (written < end - start) throw new FuxiError('InputCorrupt', `${file.path} ends before the values that it describes`);
+        if (written < end - start) throw new DatasetError('InputCorrupt', `${file.path} ends before the values that it describes`);
       },
     );
     return ranges.reduce((sum, { start, end }) => sum + end - start, 0);

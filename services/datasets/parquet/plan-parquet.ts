@@ -6,11 +6,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
-import { renamedNotes, type TableFile } from '../client.ts';
 import type { TableColumn, TableReading } from '../contract.ts';
-import { FuxiError } from '../../fuxi/contract.ts';
+import { DatasetError } from '../contract.ts';
 import { PARQUET_MARK, TAIL_BYTES } from '../core/parquet.ts';
+import { renamedNotes } from '../core/unique-names.ts';
 import { duckDbMessage, quoted, withoutSql } from '../duckdb/database.ts';
+import type { TableFile } from '../schema/samples.ts';
 
 const END_BYTES = 64 << 10;
 const FILES_AT_ONCE = 16;
@@ -44,7 +45,7 @@ export async function planParquet<File extends TableFile>(
           0,
           looked.findIndex((_, i) => message.includes(path(i))),
         );
-        throw new FuxiError('InputCorrupt', `${looked[at]!.path}: ${message.replaceAll(path(at), looked[at]!.path)}`, { cause: error });
+        throw new DatasetError('InputCorrupt', `${looked[at]!.path}: ${message.replaceAll(path(at), looked[at]!.path)}`, { cause: error });
       });
     const exact = looked.length > 1 ? await typesOfLongIds(connection, list) : new Map();
     const texts = [...exact].flatMap(([name, { type }]) => (type === 'VARCHAR' ? [name] : []));

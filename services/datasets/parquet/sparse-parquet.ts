@@ -1,16 +1,16 @@
 /** A table over Parquet files that fetches only the needed columns and row groups. The footers suffice to plan the query and choose them. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
-import type { TableColumn } from '../contract.ts';
-import { FuxiError, type SplitsFile } from '../../fuxi/contract.ts';
+import type { SplitsFile, TableColumn } from '../contract.ts';
+import { DatasetError } from '../contract.ts';
 import type { GroupRange } from '../core/chosen-row-groups.ts';
 import { canHaveRows } from '../core/known-ranges.ts';
 import { hasNeededRows, inFiles, inPartition, neededPlaces, type TableReads } from '../core/needed-parts.ts';
 import { quotedName } from '../duckdb/database.ts';
 import type { UsedFiles } from '../duckdb/local-files.ts';
+import { refuseFiles } from '../duckdb/stored-files.ts';
 import { cutInPieces, fetchPiece, footerOf, type ParquetFile, type ParquetPiece } from './parquet-pieces.ts';
 import { queryOfPieces, type StoredPiece } from './pieces-query.ts';
-import { refuseFiles } from '../duckdb/stored-files.ts';
 
 export interface SparseTable {
   name: string;
@@ -133,6 +133,6 @@ async function openPieces(used: UsedFiles, file: ParquetFile, ranges?: readonly 
     return cutInPieces(file, footer, ranges ?? [[0, footer.groups.length]]);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw new FuxiError('InputCorrupt', `${file.path} can't be read: ${error.message}`, { cause: error });
+    throw new DatasetError('InputCorrupt', `${file.path} can't be read: ${error.message}`, { cause: error });
   }
 }

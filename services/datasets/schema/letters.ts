@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { TablesError } from '../contract.ts';
+import { DatasetError } from '../contract.ts';
 
 /** The encoding that Windows uses in western countries. It has all letters of Latin-1. */
 export const WESTERN = 'windows-1252';
@@ -50,8 +50,8 @@ export function looksWestern(part: Uint8Array): boolean {
   return western >= WESTERN_SHARE_MIN * runs;
 }
 
-export const notUtf8 = (where: string): TablesError =>
-  new TablesError(
+export const notUtf8 = (where: string): DatasetError =>
+  new DatasetError(
     'InputCorrupt',
     `${where} is not UTF-8 text. Name its encoding, such as "table": { "encoding": "windows-1252" } beside "format", or convert it with iconv`,
   );

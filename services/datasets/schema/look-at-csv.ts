@@ -1,5 +1,5 @@
 import { isAscii } from 'node:buffer';
-import { type TableOptions, TablesError } from '../contract.ts';
+import { DatasetError, type TableOptions } from '../contract.ts';
 import { ColumnKinds } from '../core/column-kinds.ts';
 import type { CsvLook } from '../core/csv-reading.ts';
 import { rowProblem } from '../core/csv-row-problem.ts';
@@ -73,7 +73,7 @@ class CsvScan {
     this.#rows = new CsvRows(start.syntax, (bytes) => {
       const { cells, row } = this.#rows;
       const problem = rowProblem(cells, start.width);
-      if (problem) throw new TablesError('InputCorrupt', `${path}, row ${row}: ${problem}`);
+      if (problem) throw new DatasetError('InputCorrupt', `${path}, row ${row}: ${problem}`);
       if (row > 1 && this.secondHeader === undefined && isSecondHeader(cells, bytes, start, this.kinds)) this.secondHeader = row;
       addKinds(this.#rows, bytes, row === 1 ? this.firstKinds : this.kinds, `${path}, row ${row}`);
     });

@@ -1,5 +1,5 @@
 import { inParallel } from '../../base/in-parallel.ts';
-import { type TableOptions, type TableReading, TablesError } from '../contract.ts';
+import { DatasetError, type TableOptions, type TableReading } from '../contract.ts';
 import { type CsvLook, csvReading } from '../core/csv-reading.ts';
 import { lookAtCsv } from './look-at-csv.ts';
 import { samplesOf, type TableFile } from './samples.ts';
@@ -23,6 +23,6 @@ export async function planCsv(files: readonly TableFile[], named: ReadonlySet<st
     files.length,
     options,
   );
-  if (!result.ok) throw new TablesError('InputCorrupt', result.problem);
+  if (!result.ok) throw new DatasetError('InputCorrupt', result.problem);
   return samples.every(({ isWhole }) => isWhole) ? result.reading : { ...result.reading, sampled: true };
 }

@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 import { inParallel } from '../../base/in-parallel.ts';
-import { type TableOptions, type TableReading, TablesError } from '../contract.ts';
+import { DatasetError, type TableOptions, type TableReading } from '../contract.ts';
 import { ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { jsonColumns } from '../core/json-reading.ts';
 import { JsonShape, parseWithDigits } from '../core/json-shape.ts';
@@ -56,20 +56,20 @@ async function lookAtJson(file: TableFile, sample: Sample, shape: JsonShape, { e
     try {
       shape.add(parseWithDigits(text));
     } catch (error) {
-      throw new TablesError('InputCorrupt', `${file.path}, object ${count}: ${messageOf(error)}`, { cause: error });
+      throw new DatasetError('InputCorrupt', `${file.path}, object ${count}: ${messageOf(error)}`, { cause: error });
     }
   });
   let bytes = 0;
   for await (const part of decoded(file.read(0, sample.bytes), encoding)) {
     if (!hasUtf8(part)) throw notUtf8(file.path);
     if (!values.push(part, ROW_BYTES_MAX))
-      throw new TablesError('InputCorrupt', `${file.path}, object ${count + 1} is longer than 64 MiB, or never ends`);
+      throw new DatasetError('InputCorrupt', `${file.path}, object ${count + 1} is longer than 64 MiB, or never ends`);
     bytes += part.length;
     if (bytes >= sample.bytes) break;
   }
-  if (values.isOpen && bytes < sample.bytes) throw new TablesError('InputCorrupt', `${file.path}, object ${count + 1}: it has no end`);
+  if (values.isOpen && bytes < sample.bytes) throw new DatasetError('InputCorrupt', `${file.path}, object ${count + 1}: it has no end`);
   if (count === 0 && !values.isBlank && !values.isList)
-    throw new TablesError('InputCorrupt', `${file.path} has no objects, such as {"id": 1}, which would be rows`);
+    throw new DatasetError('InputCorrupt', `${file.path} has no objects, such as {"id": 1}, which would be rows`);
   // In the middle of a file, an object begins after a line end.
   if (values.areLines) for (const position of sample.parts) await lookAtPart(file, position, sample.partBytes, shape);
   return values.areLines;

@@ -1,4 +1,4 @@
-import type { SplitsFile } from '../contract.ts';
+import type { SplitsFile } from '../../datasets/contract.ts';
 
 /** The files that an instance reads, in whole or in part. */
 export function inputFilesOf(splits: SplitsFile, instance: number): string[] {

@@ -7,16 +7,16 @@ import { z } from 'zod';
 import { issueProblems, type Problem } from '../../base/problems.ts';
 import { timetableOf } from '../../base/timetable.ts';
 import { parseMs } from '../../base/units.ts';
+import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../datasets/contract.ts';
+import { isObject } from '../../datasets/core/object-path.ts';
+import { isShared } from '../../datasets/core/shared-path.ts';
 import {
   FENCED_NODE,
-  type InputFormat,
   outputsOf,
   type Program,
   type Resources,
   SHUFFLES,
   type Shuffle,
-  TABLE_FORMATS,
-  type TableFormat,
   type TableOptions,
   tableOptionsSchema,
 } from '../contract.ts';
@@ -24,12 +24,10 @@ import { completeCopy, parseCopy } from './copy-task.ts';
 import { findCycle, topologicalOrder } from './dag.ts';
 import { ATTEMPTS_DEFAULT } from './failure-policy.ts';
 import { dateOf, isDated, localMsOf } from './job-dates.ts';
-import { isObject } from '../../datasets/core/object-path.ts';
 import { splitPartitions } from './partition-task.ts';
 import { fillDocument, variablesOf } from './placeholders.ts';
 import { type After, groupAndName, isSeveralTimesADay, RUN_FIELDS, runFieldsSchema, timeSchema } from './run-fields.ts';
 import { INSTANCES_IN_JOB_MAX } from './shards.ts';
-import { isShared } from '../../datasets/core/shared-path.ts';
 import { parseSort, splitSort } from './sort-task.ts';
 import { checkStage, parseStage } from './stage-task.ts';
 import type { SubmitterStatement } from './submission.ts';

@@ -1,4 +1,5 @@
-import type { SideInputs, Splits, TaskProgress, Winners } from '../contract.ts';
+import type { Splits } from '../../datasets/contract.ts';
+import type { SideInputs, TaskProgress, Winners } from '../contract.ts';
 import type { Task } from './document.ts';
 
 /** What is known about the input of each instance. All lists are empty if it reads no files. */

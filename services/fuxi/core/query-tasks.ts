@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import type { TableFormat } from '../contract.ts';
+import type { TableFormat } from '../../datasets/contract.ts';
 import type { QueryPlan, QueryStage } from '../query-contract.ts';
 import type { jobSchema } from './document.ts';
 

@@ -8,7 +8,7 @@
  * A record within one block is a view of that block. Only a record that spans several blocks is copied, and only once.
  * A view stays valid as long as it is referenced. Lines come without their `\n` or `\r\n`; the last line of a file may lack it.
  */
-import type { RecordFormat } from '../contract.ts';
+import type { RecordFormat } from '../../datasets/contract.ts';
 import { allocate, NO_BYTES } from '../../datasets/core/memory.ts';
 
 const NEWLINE = 0x0a;

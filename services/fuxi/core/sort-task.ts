@@ -3,7 +3,8 @@
  * its outputs, one after the other, are sorted. No task of a document can have a name with a point.
  */
 import { issueProblems } from '../../base/problems.ts';
-import type { RecordFormat, SortProgram } from '../contract.ts';
+import type { RecordFormat } from '../../datasets/contract.ts';
+import type { SortProgram } from '../contract.ts';
 import type { Task } from './document.ts';
 import { sortOptionsSchema, sortOrder } from './sort-options.ts';
 

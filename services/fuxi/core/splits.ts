@@ -4,7 +4,7 @@
  * ranges are distributed in file order so that each instance gets about the same number of bytes.
  * Splits ignore record boundaries; the reader handles records that span two ranges (see services/datasets/core/records.ts).
  */
-import type { SplitsFile } from '../contract.ts';
+import type { SplitsFile } from '../../datasets/contract.ts';
 
 export interface InputFile {
   path: string;

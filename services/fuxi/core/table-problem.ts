@@ -1,4 +1,5 @@
-import type { InputFormat, TableOptions } from '../contract.ts';
+import type { InputFormat } from '../../datasets/contract.ts';
+import type { TableOptions } from '../contract.ts';
 
 /** Why a source can't have these options of a table. `others`: those of another source of the same input. */
 export function tableProblem(

@@ -2,6 +2,8 @@
  * Runs one attempt: finds the program, opens the input and the output, runs the program, and completes the output or removes
  * it. This is the only place that combines the three kinds of input, four kinds of programs and four kinds of output.
  */
+
+import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { type AttemptCounts, type OneOutput, outputsOf, type Program, type QueryProgram } from '../contract.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { fetchPart } from './input-shuffle.ts';
@@ -12,7 +14,7 @@ import { NoOutput } from './output-none.ts';
 import { OrderedOutput } from './output-ordered.ts';
 import { together } from './output-several.ts';
 import { ShuffleOutput } from './output-shuffle.ts';
-import type { InputCounts, OpenInput, PreparedProgram, RunnerServices } from './parts.ts';
+import type { PreparedProgram, RunnerServices } from './parts.ts';
 import { prepareCommand } from './prepare-command.ts';
 import { prepareModule } from './prepare-module.ts';
 import { prepareCopy } from './run-copy.ts';

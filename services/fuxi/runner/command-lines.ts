@@ -1,14 +1,16 @@
 /** Converts between records and the lines that commands read and write. */
-import { FuxiError, type RecordFormat } from '../contract.ts';
+
+import type { RecordFormat } from '../../datasets/contract.ts';
 import { countNewlines } from '../../datasets/core/bytes.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';
+import type { Piece } from '../../datasets/files/input-files.ts';
+import type { InputCounts } from '../../datasets/files/open-input.ts';
+import { FuxiError } from '../contract.ts';
 import { Groups } from '../core/groups.ts';
 import { encodeLines, keyEndOf } from '../core/key-value-line.ts';
 import { LineEnds } from '../core/line-ends.ts';
 import { createCutter } from '../core/record-cutter.ts';
-import type { Piece } from '../../datasets/files/input-files.ts';
 import type { AttemptOutput } from './output.ts';
-import type { InputCounts } from './parts.ts';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;

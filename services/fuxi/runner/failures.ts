@@ -1,5 +1,6 @@
 /** Converts any error of an attempt into the FuxiError that its result contains. */
 import { FeitianError, messageOf } from '../../base/errors.ts';
+import { DatasetError } from '../../datasets/contract.ts';
 import { type FuxiCode, FuxiError } from '../contract.ts';
 
 /** Bytes of standard error that a failure message includes. */
@@ -9,19 +10,13 @@ export const STDERR_TAIL_BYTES = 4096;
 const DISK_CODES = ['ENOSPC', 'EDQUOT', 'EROFS', 'EMFILE', 'ENFILE'];
 
 /**
- * Wraps errors of Pangu and Kuafu as `StorageFailed`, with the cause in the message. A FuxiError is returned unchanged.
+ * Wraps errors of Pangu and Kuafu as `StorageFailed`, with the cause in the message. A FuxiError or DatasetError keeps its code.
  * `doing` says what failed, as the words after "could not".
  */
 export function storageFailure(error: unknown, doing: string): FuxiError {
   if (error instanceof FuxiError) return error;
+  if (error instanceof DatasetError) return new FuxiError(error.code, error.reason, { cause: error, details: error.details });
   return new FuxiError('StorageFailed', `could not ${doing}: ${messageOf(error)}`, { cause: error });
-}
-
-/** Distinguishes input that does not exist from input that cannot be read at present. */
-export function inputFailure(error: unknown, path: string): FuxiError {
-  const missing = error instanceof FeitianError && ['ENOENT', 'ENOTDIR', 'EISDIR', 'EINVAL', 'ENAMETOOLONG'].includes(error.code);
-  if (missing) return new FuxiError('InputNotFound', `${path}: ${messageOf(error)}`, { cause: error });
-  return storageFailure(error, `read ${path}`);
 }
 
 /** Converts any error. Unknown errors count as failures of the program. */

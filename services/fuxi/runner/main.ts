@@ -9,8 +9,10 @@
  */
 import { join } from 'node:path';
 import { setProcessTrace } from '../../base/trace.ts';
-import type { InputFormat } from '../contract.ts';
+import type { InputFormat } from '../../datasets/contract.ts';
+import type { FileInput, Storage } from '../../datasets/files/input-files.ts';
 import type { ObjectFiles } from '../../datasets/files/object-files.ts';
+import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
 import { assertNoLateEmit } from './emit.ts';
@@ -19,7 +21,6 @@ import { GivenFiles } from './given-files.ts';
 import { guardGroup, killOwnGroup } from './guard.ts';
 import { NeedsNewRunner, RunnerHistory } from './history.ts';
 import type { RunnerIdentity } from './identity.ts';
-import type { FileInput, Storage } from '../../datasets/files/input-files.ts';
 import {
   type AttemptIdentity,
   type AttemptOrder,
@@ -28,7 +29,7 @@ import {
   type RunnerEnvironment,
   type RunnerMessage,
 } from './messages.ts';
-import type { InputCounts, RunnerServices } from './parts.ts';
+import type { RunnerServices } from './parts.ts';
 import { takePrinted } from './printed.ts';
 import { Starter } from './starter.ts';
 
@@ -170,7 +171,8 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
     pangu: async () => (await storage()).pangu,
     fileInput(format: InputFormat) {
       const key = JSON.stringify(format);
-      const open = async () => new (await import('../../datasets/files/input-files.ts')).FileInput(await storage(), sharedDirectories, format);
+      const open = async () =>
+        new (await import('../../datasets/files/input-files.ts')).FileInput(await storage(), sharedDirectories, format);
       let input = inputs.get(key);
       if (!input) inputs.set(key, (input = open()));
       return input;

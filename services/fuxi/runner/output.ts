@@ -1,7 +1,7 @@
 /** The interface of all outputs of an attempt, and functions that they share. Each kind of output has its own file. */
 
 import type { PanguClient, PanguFile, WriteOptions } from '../../pangu/contract.ts';
-import { attemptPath, FuxiError, type OneOutput } from '../contract.ts';
+import { attemptPath, type OneOutput } from '../contract.ts';
 import { storageFailure } from './failures.ts';
 
 export interface AttemptOutput {
@@ -45,6 +45,6 @@ export async function writing<T>(file: PanguFile, step: () => Promise<T>): Promi
   try {
     return await step();
   } catch (error) {
-    throw error instanceof FuxiError ? error : storageFailure(error, `write ${file.path}`);
+    throw storageFailure(error, `write ${file.path}`);
   }
 }

@@ -1,9 +1,9 @@
+import type { InputFormat } from '../../datasets/contract.ts';
+import type { FileInput } from '../../datasets/files/input-files.ts';
+import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { InputFormat } from '../contract.ts';
 import type { Combine } from '../core/combine.ts';
-import type { Cursor } from '../../datasets/core/cursor.ts';
 import type { RunnerHistory } from './history.ts';
-import type { FileInput, Piece } from '../../datasets/files/input-files.ts';
 import type { LoadedProgram } from './load-module.ts';
 import type { RunnerFence } from './messages.ts';
 import type { AttemptOutput } from './output.ts';
@@ -31,19 +31,8 @@ export interface RunnerServices {
   fileInput(format: InputFormat): Promise<FileInput>;
 }
 
-/** Progress of the running attempt. */
-export interface InputCounts {
-  bytesIn: number;
-  recordsIn: number;
-}
-
 /** A program that is ready to run. Problems with the program are reported before any input is read or any output is created. */
 export interface PreparedProgram {
   combine?: 'sum' | Combine;
   run(input: OpenInput, output: AttemptOutput, counts: InputCounts): Promise<void>;
 }
-
-export type OpenInput =
-  | { kind: 'files'; format: InputFormat; pieces: AsyncIterable<Piece> }
-  | { kind: 'shuffle'; cursor: Cursor }
-  | { kind: 'none' };

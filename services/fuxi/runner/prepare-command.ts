@@ -1,6 +1,7 @@
 /** Prepares a command for one attempt: converts its input to lines, and its output to records or to plain bytes. */
 import { basename } from 'node:path';
-import type { RecordFormat } from '../contract.ts';
+import type { RecordFormat } from '../../datasets/contract.ts';
+import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { bytesOf, CommandRecords, groupsForCommand, piecesForCommand } from './command-lines.ts';
 import { programEnvironment } from './environment.ts';
@@ -8,7 +9,7 @@ import type { AttemptOrder } from './messages.ts';
 import { FilesOutput } from './output-files.ts';
 import { OrderedOutput } from './output-ordered.ts';
 import { partsOf, together } from './output-several.ts';
-import type { InputCounts, OpenInput, PreparedProgram, RunnerServices } from './parts.ts';
+import type { PreparedProgram, RunnerServices } from './parts.ts';
 import { findCommand } from './program-files.ts';
 import { type CommandOptions, runCommand } from './run-command.ts';
 import { wholeFiles } from './whole-files.ts';

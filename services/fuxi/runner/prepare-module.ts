@@ -1,14 +1,14 @@
 /** Prepares a module program for one attempt: loads it and calls the function for the attempt's kind of input. */
-import type { RecordFormat } from '../contract.ts';
-import type { Combine } from '../core/combine.ts';
+import type { RecordFormat } from '../../datasets/contract.ts';
 import { allocate, copied } from '../../datasets/core/memory.ts';
+import type { Piece } from '../../datasets/files/input-files.ts';
+import type { Combine } from '../core/combine.ts';
 import type { MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { awaitLateEmits } from './await-late-emits.ts';
 import { textOfValue } from './emit.ts';
 import { jobVariables } from './environment.ts';
 import { becomeUser } from './fence.ts';
 import { GroupValues, view } from './group-values.ts';
-import type { Piece } from '../../datasets/files/input-files.ts';
 import { loadModule } from './load-module.ts';
 import type { AttemptOrder } from './messages.ts';
 import { callRunner } from './module-work.ts';

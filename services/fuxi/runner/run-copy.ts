@@ -3,17 +3,18 @@
  * interrupted goes on where it was.
  */
 import { createHash } from 'node:crypto';
-import type { PanguClient } from '../../pangu/contract.ts';
-import { attemptPath, type CopyProgram, FuxiError, taskDirectory } from '../contract.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
 import { isShared } from '../../datasets/core/shared-path.ts';
+import { inputFailure } from '../../datasets/files/input-failure.ts';
+import { readSplits } from '../../datasets/files/read-splits.ts';
 import { SharedFiles } from '../../datasets/files/shared-files.ts';
 import type { FoundFile } from '../../datasets/files-contract.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { attemptPath, type CopyProgram, FuxiError, taskDirectory } from '../contract.ts';
 import { type CopyTarget, panguTarget, sharedTarget } from './copy-targets.ts';
-import { inputFailure, storageFailure } from './failures.ts';
+import { storageFailure } from './failures.ts';
 import type { AttemptOrder } from './messages.ts';
 import type { PreparedProgram, RunnerServices } from './parts.ts';
-import { readSplits } from '../../datasets/files/read-splits.ts';
 
 type Bytes = AsyncIterable<Uint8Array>;
 

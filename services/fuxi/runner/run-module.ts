@@ -4,17 +4,18 @@
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { textOfBytes } from '../../datasets/client.ts';
-import { FuxiError, type RecordFormat } from '../contract.ts';
+import type { RecordFormat } from '../../datasets/contract.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';
+import type { Piece } from '../../datasets/files/input-files.ts';
+import type { InputCounts } from '../../datasets/files/open-input.ts';
+import { textOfBytes } from '../../datasets/schema/letters.ts';
+import { FuxiError } from '../contract.ts';
 import { Groups } from '../core/groups.ts';
 import { createCutter } from '../core/record-cutter.ts';
 import type { InputRecord, MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { emitTo } from './emit.ts';
 import { GroupValues, view } from './group-values.ts';
-import type { Piece } from '../../datasets/files/input-files.ts';
 import type { AttemptOutput } from './output.ts';
-import type { InputCounts } from './parts.ts';
 import { type WholeFile, wholeFiles } from './whole-files.ts';
 
 /** How often a synchronous program is interrupted for the event loop, which writes output in the background and reports progress. */

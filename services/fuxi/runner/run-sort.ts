@@ -3,17 +3,19 @@
  * the rest to the output of a shuffle. The second merges one range of keys and writes the records without their keys.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { FuxiError, type RecordFormat, type SortProgram } from '../contract.ts';
+import type { RecordFormat } from '../../datasets/contract.ts';
 import { equalBytes } from '../../datasets/core/bytes.ts';
-import { KeyMaker, prefixLength } from '../core/comparable-key.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';
-import type { Groups } from '../core/groups.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
-import { createCutter, type RecordCutter } from '../core/record-cutter.ts';
 import type { Piece } from '../../datasets/files/input-files.ts';
+import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
+import { FuxiError, type SortProgram } from '../contract.ts';
+import { KeyMaker, prefixLength } from '../core/comparable-key.ts';
+import type { Groups } from '../core/groups.ts';
+import { createCutter, type RecordCutter } from '../core/record-cutter.ts';
 import type { AttemptOutput } from './output.ts';
 import { FilesOutput } from './output-files.ts';
-import type { InputCounts, OpenInput, PreparedProgram } from './parts.ts';
+import type { PreparedProgram } from './parts.ts';
 
 const RECORDS_PER_TURN = 1 << 16;
 

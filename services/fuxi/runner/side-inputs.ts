@@ -2,10 +2,11 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
-import { FuxiError, type RecordFormat, type SideInputs } from '../contract.ts';
+import type { RecordFormat } from '../../datasets/contract.ts';
+import type { Piece } from '../../datasets/files/input-files.ts';
+import { FuxiError, type SideInputs } from '../contract.ts';
 import { bytesOf, piecesForCommand } from './command-lines.ts';
 import { storageFailure } from './failures.ts';
-import type { Piece } from '../../datasets/files/input-files.ts';
 import type { RunnerServices } from './parts.ts';
 
 export async function storeSideInputs(sideInputs: SideInputs, services: RunnerServices): Promise<void> {
@@ -23,7 +24,7 @@ export async function storeSideInputs(sideInputs: SideInputs, services: RunnerSe
         throw new FuxiError('InvalidJob', `the side input "${name}" has the name of a file of the task; rename one of them`, {
           cause: error,
         });
-      throw error instanceof FuxiError ? error : storageFailure(error, `store the side input "${name}" on this machine`);
+      throw storageFailure(error, `store the side input "${name}" on this machine`);
     }
   }
 }

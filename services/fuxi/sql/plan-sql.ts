@@ -2,16 +2,15 @@ import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
-import { planTable, type TableFile } from '../../datasets/client.ts';
-import { FuxiError } from '../contract.ts';
-import { compressionOf } from '../../datasets/core/compression.ts';
-import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
-import type { SqlPlanner, TableInput } from '../sql-contract.ts';
-import { sqlProblems } from './check-job.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
-import { explained } from '../../datasets/duckdb/own-files.ts';
-import { planParquet } from '../../datasets/parquet/plan-parquet.ts';
 import { queryFacts } from '../../datasets/duckdb/query-facts.ts';
+import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
+import { filesOf } from '../../datasets/files/table-files.ts';
+import { planParquet } from '../../datasets/parquet/plan-parquet.ts';
+import { planTable } from '../../datasets/schema/plan-table.ts';
+import { FuxiError } from '../contract.ts';
+import type { SqlPlanner } from '../sql-contract.ts';
+import { sqlProblems } from './check-job.ts';
 
 /** Enough for a DuckDB that only parses queries. */
 const MEMORY_MIB = 64;
@@ -52,7 +51,7 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
       } catch (error) {
         // The instances will report the error if they lack DuckDB too.
         if (hasCode(error, 'ProgramNotFound')) return { columns: [] };
-        return explained(error);
+        throw error;
       }
     },
   };
@@ -64,22 +63,4 @@ function isEncoding(name: string): boolean {
   } catch {
     return false;
   }
-}
-
-/** Adapts the input files to the `TableFile` interface used for schema inference. */
-export function filesOf(
-  input: FileInput,
-  { files, versions, sizes }: Omit<TableInput, 'format'>,
-  onFile: () => void = () => {},
-): TableFile[] {
-  return files.map((path, i) => {
-    const size = sizes[i]!;
-    async function* read(start: number, length: number): AsyncGenerator<Uint8Array> {
-      onFile();
-      const own = { files: [path], ...(versions ? { versions: [versions[i]!] } : {}), decompress: start === 0 };
-      const range: [number, number, number] = [0, start, Math.min(length, size - start)];
-      for await (const { block, start: from, end } of input.pieces({ ...own, instances: [[range]] }, 0)) yield block.subarray(from, end);
-    }
-    return { path, size, isCompressed: compressionOf(path) !== undefined, read };
-  });
 }

@@ -4,18 +4,20 @@
  */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FuxiError, type OneOutput, outputsOf, type SplitsFile, type TaskInput } from '../contract.ts';
-import type { AttemptOrder } from '../runner/messages.ts';
-import type { OpenInput, PreparedProgram, RunnerServices } from '../runner/parts.ts';
-import { readSplits } from '../../datasets/files/read-splits.ts';
-import { readSideInput } from '../runner/side-inputs.ts';
+import type { SplitsFile } from '../../datasets/contract.ts';
 import { syntaxProblem } from '../../datasets/duckdb/check-query.ts';
 import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
-import { deliverResult } from './deliver-result.ts';
 import { chooseTypes, type QueryMisfit } from '../../datasets/duckdb/needed-types.ts';
 import { queryFacts } from '../../datasets/duckdb/query-facts.ts';
 import { sortedAsNumbers } from '../../datasets/duckdb/sort-as-numbers.ts';
 import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables.ts';
+import type { OpenInput } from '../../datasets/files/open-input.ts';
+import { readSplits } from '../../datasets/files/read-splits.ts';
+import { FuxiError, type OneOutput, outputsOf, type TaskInput } from '../contract.ts';
+import type { AttemptOrder } from '../runner/messages.ts';
+import type { PreparedProgram, RunnerServices } from '../runner/parts.ts';
+import { readSideInput } from '../runner/side-inputs.ts';
+import { deliverResult } from './deliver-result.ts';
 
 export async function prepareSql(sql: string, order: AttemptOrder, services: RunnerServices): Promise<PreparedProgram> {
   const directory = await mkdtemp(join(services.scratchDirectory, 'sql-'));

@@ -8,6 +8,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
+import type { InputCounts } from '../../datasets/files/open-input.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { type AttemptCounts, FuxiError, type OneOutput, outputsOf, type QueryProgram } from '../contract.ts';
 import { callFunctions } from '../functions/call-functions.ts';
@@ -17,8 +19,7 @@ import { storageFailure } from '../runner/failures.ts';
 import type { AttemptOrder } from '../runner/messages.ts';
 import { type OutputCounts, openAttemptFile } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
-import type { InputCounts, RunnerServices } from '../runner/parts.ts';
-import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
+import type { RunnerServices } from '../runner/parts.ts';
 import { deliverResult } from './deliver-result.ts';
 import { sendPartitions, storePartitions, writeSettings } from './send-rows.ts';
 import { makeStageTables } from './stage-tables.ts';

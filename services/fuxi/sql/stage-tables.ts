@@ -3,20 +3,20 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { hasCode } from '../../base/errors.ts';
-import { FuxiError } from '../contract.ts';
-import { partOfTable } from '../core/stage-part.ts';
 import { ofTable } from '../../datasets/core/unlike-samples.ts';
-import { declareFunctions } from '../functions/declare-functions.ts';
-import type { QueryTablePlan } from '../query-contract.ts';
 import { quotedName } from '../../datasets/duckdb/database.ts';
 import { LocalFiles, type UsedFiles } from '../../datasets/duckdb/local-files.ts';
-import { filesOf } from './plan-sql.ts';
 import { openPlanner } from '../../datasets/duckdb/planner.ts';
 import { readsOf } from '../../datasets/duckdb/query-reads.ts';
+import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables.ts';
+import { filesOf } from '../../datasets/files/table-files.ts';
+import { type SparseTable, sparseTable } from '../../datasets/parquet/sparse-parquet.ts';
+import { FuxiError } from '../contract.ts';
+import { partOfTable } from '../core/stage-part.ts';
+import { declareFunctions } from '../functions/declare-functions.ts';
+import type { QueryTablePlan } from '../query-contract.ts';
 import { receiveRows } from './receive-rows.ts';
 import type { StageRun } from './run-stage.ts';
-import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables.ts';
-import { type SparseTable, sparseTable } from '../../datasets/parquet/sparse-parquet.ts';
 
 export async function makeStageTables(connection: DuckDBConnection, run: StageRun): Promise<void> {
   const { plan, stage, counts, directory } = run;

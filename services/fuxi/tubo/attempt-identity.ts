@@ -1,5 +1,8 @@
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
+import type { SplitsFile } from '../../datasets/contract.ts';
+import { isObject, parseObjectPath } from '../../datasets/core/object-path.ts';
+import { isShared } from '../../datasets/core/shared-path.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { storedResource } from '../../oss/files-contract.ts';
 import { pathResource } from '../../pangu/client.ts';
@@ -7,19 +10,8 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { createKeyPair, formatPrivateKey, type KeyPair, revoke, tokenIdOf } from '../../zhongkui/client.ts';
 import type { Capability, ProcessIdentity } from '../../zhongkui/contract.ts';
 import { type AttemptPlace, attemptTokenParts } from '../attempt-contract.ts';
-import {
-  attemptPath,
-  type BatchRequest,
-  type OneOutput,
-  outputsOf,
-  type Program,
-  type SplitsFile,
-  type TaskInput,
-  taskDirectory,
-} from '../contract.ts';
+import { attemptPath, type BatchRequest, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory } from '../contract.ts';
 import { inputFilesOf, narrowest } from '../core/attempt-inputs.ts';
-import { isObject, parseObjectPath } from '../../datasets/core/object-path.ts';
-import { isShared } from '../../datasets/core/shared-path.ts';
 import { filesOfStage } from '../core/stage-part.ts';
 import type { QueryPlan } from '../query-contract.ts';
 import type { AttemptIdentity } from '../runner/messages.ts';

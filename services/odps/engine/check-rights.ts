@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
-import { isShared, pathOnNode } from '../../fuxi/client.ts';
+import { isShared, pathOnNode } from '../../datasets/client.ts';
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
 import { quotaResource } from '../../fuxi/master-contract.ts';
 import { resourceOf } from '../../kuafu/resource-contract.ts';

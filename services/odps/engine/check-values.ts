@@ -1,5 +1,5 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quotedName } from '../../fuxi/client.ts';
+import { quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { DATA_EXCEPTION, NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import type { TableColumn } from '../core/table-columns.ts';

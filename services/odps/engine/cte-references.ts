@@ -1,4 +1,4 @@
-import type { Node } from '../../fuxi/client.ts';
+import type { Node } from '../../datasets/client.ts';
 
 /**
  * Finds the table references of a parsed statement that name a CTE, and therefore no table or view of the catalogue. A CTE is in scope in the CTEs after it and in the

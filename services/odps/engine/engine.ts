@@ -1,6 +1,6 @@
 import { mkdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { LocalFiles, openDatabase, openPlanner, type Storage } from '../../fuxi/client.ts';
+import { LocalFiles, openDatabase, openPlanner, type Storage } from '../../datasets/client.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
 import type { QueryPort } from '../query-contract.ts';
 import type { QueryPlanner, SqlEngine } from '../session-contract.ts';

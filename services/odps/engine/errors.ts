@@ -1,6 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { FeitianError, hasCode } from '../../base/errors.ts';
-import { duckDbMessage, parseRounded, type QueryMisfit, quoted, withFewCandidates, withoutSql } from '../../fuxi/client.ts';
+import { duckDbMessage, parseRounded, type QueryMisfit, quoted, withFewCandidates, withoutSql } from '../../datasets/client.ts';
 import { type SqlCode, SqlError } from '../contract.ts';
 import { inWordsOfSql } from '../core/in-words-of-sql.ts';
 

@@ -1,5 +1,5 @@
 import type { DuckDBType } from '@duckdb/node-api';
-import { quotedName } from '../../fuxi/client.ts';
+import { quotedName } from '../../datasets/client.ts';
 import { fieldNumbers } from '../core/field-numbers.ts';
 
 /**

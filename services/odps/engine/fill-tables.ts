@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { formatBytes } from '../../base/units.ts';
-import { inPartition, makeStandIn, type NeededParts, type QueryLimit, quotedName, readsOf } from '../../fuxi/client.ts';
+import { inPartition, makeStandIn, type NeededParts, quotedName, readsOf } from '../../datasets/client.ts';
+import type { QueryLimit } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import type { OpenQuery } from './open-query.ts';
 import { bytesOf } from './open-source.ts';

@@ -1,6 +1,6 @@
 /** Finds the files that a path in a statement means: one file, all files below a directory, or those that match a pattern. */
 import { hasCode } from '../../base/errors.ts';
-import { findFiles as findIn, findObjects, hiddenFor, isShared, SharedFiles } from '../../fuxi/client.ts';
+import { findFiles as findIn, findObjects, hiddenFor, isShared, SharedFiles } from '../../datasets/client.ts';
 import { versionOf } from '../../datasets/files-contract.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import type { ossFilesService } from '../../oss/files-contract.ts';

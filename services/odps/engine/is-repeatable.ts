@@ -1,5 +1,5 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { nodesIn, quoted } from '../../fuxi/client.ts';
+import { nodesIn, quoted } from '../../datasets/client.ts';
 
 interface Functions {
   /** They give the same value for the same arguments. */

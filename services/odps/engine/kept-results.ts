@@ -6,7 +6,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBValue } from '@duckdb/node-api';
 import { newId } from '../../base/ids.ts';
-import { quoted } from '../../fuxi/client.ts';
+import { quoted } from '../../datasets/client.ts';
 import { isRepeatable } from './is-repeatable.ts';
 import type { OpenQuery } from './open-query.ts';
 import { RESULT } from './run-query.ts';

@@ -1,4 +1,4 @@
-import type { Database } from '../../fuxi/client.ts';
+import type { Database } from '../../datasets/client.ts';
 
 export interface LastingDatabase<Kind extends Database> {
   get(): Promise<Kind>;

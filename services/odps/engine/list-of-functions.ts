@@ -1,4 +1,4 @@
-import { quoted, quotedName } from '../../fuxi/client.ts';
+import { quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredFunction } from '../store/function-store.ts';

@@ -1,4 +1,4 @@
-import { quoted } from '../../fuxi/client.ts';
+import { quoted } from '../../datasets/client.ts';
 import { OTS_SCHEMA } from '../core/ots-name.ts';
 import { listOtsTables } from '../ots/find-tables.ts';
 import type { SqlUser } from '../session-contract.ts';

@@ -1,5 +1,5 @@
 /** Answers what people ask about tables and functions, such as `show tables`, as a query that reads no table. */
-import { quoted, quotedName } from '../../fuxi/client.ts';
+import { quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { readListing } from '../core/read-listing.ts';
 import { partsOf } from '../core/table-name.ts';

@@ -1,6 +1,6 @@
 /** Finds the files, tables and past states that a statement names, and gives each of them one name for DuckDB. */
 import { createHash } from 'node:crypto';
-import type { Node } from '../../fuxi/client.ts';
+import type { Node } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { isOtsName, type OtsName, otsName } from '../core/ots-name.ts';

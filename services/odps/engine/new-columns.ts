@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { exactInParquet, quoted, quotedName } from '../../fuxi/client.ts';
+import { exactInParquet, quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { OpenQuery } from './open-query.ts';

@@ -12,11 +12,11 @@ import {
   type LocalFiles,
   type Planner,
   type QueryFacts,
-  type QueryLimit,
   queryFacts,
   type Storage,
   sortedAsNumbers,
-} from '../../fuxi/client.ts';
+} from '../../datasets/client.ts';
+import type { QueryLimit } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import { type QuerySize, sizeOf } from '../core/query-size.ts';
 import { type OtsServices, reachOts } from '../ots/find-tables.ts';

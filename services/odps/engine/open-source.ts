@@ -10,9 +10,9 @@ import {
   type SparseTable,
   sparseTable,
   type UsedFiles,
-} from '../../fuxi/client.ts';
-import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
+} from '../../datasets/client.ts';
 import type { TableColumn, TableReading } from '../../datasets/contract.ts';
+import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import type { FileFormat } from '../core/format-of-name.ts';
 import type { FileOptions } from '../core/read-file-options.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';

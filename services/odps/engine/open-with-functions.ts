@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { declareFunctions, openPlanner, type Planner } from '../../fuxi/client.ts';
+import { openPlanner, type Planner } from '../../datasets/client.ts';
+import { declareFunctions } from '../../fuxi/client.ts';
 import type { StoredFunction } from '../store/function-store.ts';
 
 /** Containers run the query. So this is for samples of its tables, and for its result. */

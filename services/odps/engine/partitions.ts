@@ -1,5 +1,5 @@
 /** Files in partitions: those of tables, and those in directories such as `year=2026`. A query leaves out partitions by its conditions, before it fetches anything. */
-import type { KnownRanges, Partitions } from '../../fuxi/client.ts';
+import type { KnownRanges, Partitions } from '../../datasets/client.ts';
 import { pathValue } from '../../datasets/client.ts';
 import type { TableReading } from '../../datasets/contract.ts';
 import { keyOf } from '../core/table-columns.ts';

@@ -1,8 +1,8 @@
 /** Decides how the files of a path are read as a table. */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { endOf, planParquet, type UsedFiles } from '../../fuxi/client.ts';
-import { pathColumns, planTable } from '../../datasets/client.ts';
+import { endOf, pathColumns, planParquet, type UsedFiles } from '../../datasets/client.ts';
 import { type TableReading, tableOptionsSchema } from '../../datasets/contract.ts';
+import { planTable } from '../../datasets/schema/plan-table.ts';
 import { SqlError } from '../contract.ts';
 import type { FileFormat } from '../core/format-of-name.ts';
 import { findColumn } from '../core/table-columns.ts';

@@ -3,7 +3,7 @@
  * So only functions that are known to read none may stand where tables do, and a file is only read by its path.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type Node, nodesIn, quoted } from '../../fuxi/client.ts';
+import { type Node, nodesIn, quoted } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { EditedSql } from '../core/edited-sql.ts';
 import { withoutStars } from '../core/rename-tables.ts';

@@ -1,5 +1,5 @@
 import type { DuckDBConnection, DuckDBResult, DuckDBValue } from '@duckdb/node-api';
-import { quotedName } from '../../fuxi/client.ts';
+import { quotedName } from '../../datasets/client.ts';
 import { inWordsOfSql } from '../core/in-words-of-sql.ts';
 import type { ResultColumn, SqlAnswer } from '../session-contract.ts';
 import type { OpenQuery } from './open-query.ts';

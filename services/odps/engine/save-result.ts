@@ -1,4 +1,4 @@
-import { quoted, quotedName } from '../../fuxi/client.ts';
+import { quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import type { TableColumn } from '../core/table-columns.ts';

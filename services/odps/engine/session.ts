@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DuckDBValue } from '@duckdb/node-api';
 import { hasCode, messageOf } from '../../base/errors.ts';
-import { type AskedTypes, withAskedTypes } from '../../fuxi/client.ts';
+import { type AskedTypes, withAskedTypes } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { Change } from '../core/change.ts';
 import { readChange } from '../core/read-change.ts';

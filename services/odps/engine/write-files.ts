@@ -2,7 +2,7 @@
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quoted, quotedName } from '../../fuxi/client.ts';
+import { quoted, quotedName } from '../../datasets/client.ts';
 import { type ColumnRange, isOrdered, keyOf, type TableColumn } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { fieldIds } from './field-ids.ts';

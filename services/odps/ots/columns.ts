@@ -1,5 +1,5 @@
 /** Makes a column of each attribute, with a type that changes no value. */
-import { quotedName } from '../../fuxi/client.ts';
+import { quotedName } from '../../datasets/client.ts';
 import { type Attribute, fieldOf, type StoredType } from './attributes.ts';
 
 export interface OtsColumn {

@@ -1,4 +1,4 @@
-import { quoted } from '../../fuxi/client.ts';
+import { quoted } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { constantSql } from './constant-sql.ts';
 import type { Called, Constant } from './plan-format.ts';

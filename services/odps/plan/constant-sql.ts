@@ -1,4 +1,4 @@
-import { quoted, quotedName } from '../../fuxi/client.ts';
+import { quoted, quotedName } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import type { Constant, Scalar } from './plan-format.ts';
 import { fieldsOf, typeSql } from './type-sql.ts';

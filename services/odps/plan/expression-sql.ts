@@ -1,4 +1,4 @@
-import { quotedName } from '../../fuxi/client.ts';
+import { quotedName } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { constantSql } from './constant-sql.ts';
 import { COMPARISONS, FUNCTIONS, OPERATORS } from './known-functions.ts';

@@ -1,4 +1,4 @@
-import { nodesIn, parseExactly } from '../../fuxi/client.ts';
+import { nodesIn, parseExactly } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { assertKnownPlan } from './known-plan.ts';
 import type { Operator } from './plan-format.ts';

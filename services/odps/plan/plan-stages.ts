@@ -6,9 +6,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
-import { type Planner, quoted, quotedName } from '../../fuxi/client.ts';
-import type { StageRead } from '../../fuxi/query-contract.ts';
+import { type Planner, quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
+import type { StageRead } from '../../fuxi/query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import { type SplitQuery, splitPlan, wholeQuery } from './split-plan.ts';
 

@@ -1,4 +1,4 @@
-import { quoted, quotedName } from '../../fuxi/client.ts';
+import { quoted, quotedName } from '../../datasets/client.ts';
 import { constantSql } from './constant-sql.ts';
 import { comparison, expressionSql } from './expression-sql.ts';
 import type { Scan, ScanFilter } from './plan-format.ts';

@@ -7,7 +7,7 @@
  * What is not known to be right in parts is never guessed. The whole query is one stage then, with the SQL as it was written.
  */
 
-import { quotedName } from '../../fuxi/client.ts';
+import { quotedName } from '../../datasets/client.ts';
 import type { QueryStage } from '../../fuxi/query-contract.ts';
 import { CannotSplit } from './cannot-split.ts';
 import type { Fragment, StageDraft } from './fragment.ts';

@@ -1,4 +1,4 @@
-import { quotedName } from '../../fuxi/client.ts';
+import { quotedName } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import type { SqlType } from './plan-format.ts';
 

@@ -1,4 +1,4 @@
-import { quoted } from '../../fuxi/client.ts';
+import { quoted } from '../../datasets/client.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is as isWord } from '../core/token-reader.ts';

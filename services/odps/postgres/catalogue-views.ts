@@ -1,4 +1,4 @@
-import { quoted } from '../../fuxi/client.ts';
+import { quoted } from '../../datasets/client.ts';
 import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import { POSTGRES_TYPES } from './postgres-types.ts';
 

@@ -3,7 +3,7 @@
  * literals must stay as they are. So the type decides, which is either written as a cast or inferred by the engine.
  */
 import { type DuckDBType, DuckDBTypeId as Id } from '@duckdb/node-api';
-import { quoted } from '../../fuxi/client.ts';
+import { quoted } from '../../datasets/client.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import type { Cast } from './casts.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type DuckDBConnection, DuckDBInstance, VARCHAR } from '@duckdb/node-api';
-import { quoted } from '../../fuxi/client.ts';
+import { quoted } from '../../datasets/client.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
 import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';

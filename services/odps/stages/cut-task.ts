@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { chooseTypes, LocalFiles, openPlanner, type Planner, queryFacts, type Storage, sortedAsNumbers } from '../../fuxi/client.ts';
+import { chooseTypes, LocalFiles, openPlanner, type Planner, queryFacts, type Storage, sortedAsNumbers } from '../../datasets/client.ts';
 import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts';
 import { partitionsFor } from '../core/query-size.ts';
 import { bytesRead, chooseParts } from '../engine/fill-tables.ts';

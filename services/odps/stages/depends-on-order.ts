@@ -3,7 +3,7 @@
  * Stages would give them other answers.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type Node, nodesIn, quoted } from '../../fuxi/client.ts';
+import { type Node, nodesIn, quoted } from '../../datasets/client.ts';
 
 /** Aggregates whose value depends on the order of rows, or that take the first of equal rows. */
 const ORDERED =

@@ -1,5 +1,5 @@
 /** Stages give their result as Parquet, which would make doubles of long integers, and lose parts of intervals. So these are text there. */
-import { castQuery } from '../../fuxi/client.ts';
+import { castQuery } from '../../datasets/client.ts';
 import type { ResultColumn } from '../session-contract.ts';
 
 const CHANGED = /"(?:[^"]|"")*"|\b(U?HUGEINT|INTERVAL)\b/g;

@@ -1,5 +1,5 @@
 /** Shares the tables of a query out to the instances of its stages. */
-import { compressionOf } from '../../fuxi/client.ts';
+import { compressionOf } from '../../datasets/client.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import { type Piece, shareOut } from '../core/share-out.ts';
 import type { NeededByTable } from '../engine/fill-tables.ts';

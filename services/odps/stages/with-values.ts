@@ -1,5 +1,5 @@
 import type { DuckDBConnection, DuckDBType, DuckDBValue } from '@duckdb/node-api';
-import { quoted } from '../../fuxi/client.ts';
+import { quoted } from '../../datasets/client.ts';
 import { typesOfValues } from '../engine/types-of-values.ts';
 
 /** As DuckDB describes them. Quotes within texts have a backslash there, so no text of a user looks like this. */

@@ -1,4 +1,4 @@
-import { quotedName } from '../../fuxi/client.ts';
+import { quotedName } from '../../datasets/client.ts';
 import { sqlTokens } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import type { View } from '../engine/find-sources.ts';

@@ -1,6 +1,5 @@
 import type { IncomingMessage } from 'node:http';
 import type { FindKey } from '../../access-keys/client.ts';
-import { TABLES_BUCKET } from '../../odps/client.ts';
 import { checkAnonymousCall } from '../core/anonymous-calls.ts';
 import type { Website } from '../core/website.ts';
 import { S3Error } from '../error.ts';
@@ -37,7 +36,8 @@ export async function answerRequest(
   const incoming = readAddress(message, id, context.domains);
   if (incoming.method === 'OPTIONS') return { headers: answerPreflight(incoming, await findBucket(context.store, incoming.bucket)) };
   if (incoming.isForWebsite) return forWebsite(context, incoming, onCall);
-  if (incoming.bucket === TABLES_BUCKET && context.tables) return answerTables({ ...context, ...context.tables }, incoming, onCall);
+  const { tables } = context;
+  if (tables && incoming.bucket === tables.iceberg.bucket) return answerTables({ ...context, ...tables }, incoming, onCall);
   const call = findCall(incoming);
   onCall(call.action ?? 's3:DeleteObject');
 

@@ -1,5 +1,7 @@
 /** Lets other engines read the tables of SQL: a catalogue with the REST protocol of Iceberg, and a bucket with the files that it names. Nothing can be written. */
-import { answerCatalogue, type ObjectsContext, openObject, TABLES_BUCKET } from '../../odps/client.ts';
+import type { Queryable } from '../../base/database.ts';
+import type { IcebergHandler } from '../../odps/client.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
 import { S3Error } from '../error.ts';
 import { getObject, headObject, type ReadCall } from '../ops/get-object.ts';
 import type { Answer } from '../ops/operation.ts';
@@ -13,19 +15,15 @@ import type { Incoming } from './request.ts';
 import { schemeOf } from './scheme.ts';
 
 /** Where the tables are. */
-export type Tables = Pick<ObjectsContext, 'db' | 'pangu'>;
+export interface Tables {
+  readonly iceberg: IcebergHandler;
+  readonly db: Queryable;
+  readonly pangu: Pick<PanguClient, 'stat' | 'createReadStream'>;
+}
 type Context = Pick<RequestContext, 'findKey' | 'region' | 'cluster'> & Tables;
 
 const FORM_BYTES_MAX = 64 * 1024;
-const BUCKET: Bucket = {
-  name: TABLES_BUCKET,
-  createdAtMs: 0,
-  owner: '',
-  versioning: 'off',
-  bytesMax: null,
-  objectsMax: null,
-  settings: {},
-};
+const BUCKET: Omit<Bucket, 'name'> = { createdAtMs: 0, owner: '', versioning: 'off', bytesMax: null, objectsMax: null, settings: {} };
 
 export function answerTables(context: Context, incoming: Incoming, onCall: (action: string) => void): Promise<Answer> {
   const isForCatalogue = incoming.key?.startsWith('v1/') ?? false;
@@ -37,7 +35,7 @@ async function forCatalogue(context: Context, incoming: Incoming): Promise<Answe
   const { method, headers, rawPath, query } = incoming;
   // A proxy in front of this server may speak TLS in its place.
   const scheme = headers['x-forwarded-proto'] === 'https' ? 'https' : schemeOf(incoming);
-  const { status, body } = await answerCatalogue(context, {
+  const { status, body } = await context.iceberg.answerCatalogue(context, {
     method,
     path: rawPath.slice(rawPath.indexOf('v1/')),
     query,
@@ -59,7 +57,7 @@ async function readObject(context: Context, incoming: Incoming): Promise<Answer>
       'AccessDenied',
       'The files of tables can only be read, by the names that the catalogue gives: change tables with SQL',
     );
-  const object = caller && (await openObject(context, caller, key));
+  const object = caller && (await context.iceberg.openObject(context, caller, key));
   if (!object) throw new S3Error('AccessDenied', 'There is no such file of a table, or this access key may not read the table');
   const version: ObjectVersion = {
     key,
@@ -76,5 +74,5 @@ async function readObject(context: Context, incoming: Incoming): Promise<Answer>
     find: async () => version,
     readBytes: async (_, start = 0, end = object.size) => object.read(start, end),
   };
-  return (run === getObject ? getObject : headObject)({ request, bucket: BUCKET, key, store });
+  return (run === getObject ? getObject : headObject)({ request, bucket: { ...BUCKET, name: context.iceberg.bucket }, key, store });
 }

@@ -62,7 +62,7 @@ export async function* readText(name: string, stored: Blocks): Blocks {
 
 async function unpacked(name: string, stored: Blocks): Promise<Blocks> {
   // Most fronts never import a table, and need not load all that jobs use.
-  const { decompress, PACKING_BYTES, packingOf } = await import('../../fuxi/client.ts');
+  const { decompress, PACKING_BYTES, packingOf } = await import('../../datasets/client.ts');
   const { start, all } = await peek(stored, PACKING_BYTES);
   const packing = packingOf(name, start);
   if (packing?.kind === 'other') throw new UnreadableFile(`it is ${packing.what}. An import reads text, also packed with gzip or zstd`);

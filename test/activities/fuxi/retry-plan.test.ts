@@ -7,12 +7,13 @@ import { keepFinished } from '../../../activities/fuxi/finished-tasks.ts';
 import { createPlanJob } from '../../../activities/fuxi/plan-job.ts';
 import type { FuxiServices } from '../../../activities/fuxi/services.ts';
 import { newId } from '../../../services/base/ids.ts';
-import { attemptPath, type SplitsFile, taskDirectory } from '../../../services/fuxi/contract.ts';
+import type { SplitsFile } from '../../../services/datasets/contract.ts';
+import { FileInput } from '../../../services/datasets/files/input-files.ts';
+import { SharedFiles } from '../../../services/datasets/files/shared-files.ts';
+import { attemptPath, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import type { PlannedJob } from '../../../services/fuxi/core/planned-job.ts';
 import { noProgress } from '../../../services/fuxi/core/progress.ts';
-import { SharedFiles } from '../../../services/datasets/files/shared-files.ts';
-import { FileInput } from '../../../services/datasets/files/input-files.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
 
 let cluster: PanguCluster;

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { messageOf } from '../../../services/base/errors.ts';
-import { openPlanner } from '../../../services/fuxi/client.ts';
+import { openPlanner } from '../../../services/datasets/client.ts';
 import { planStages, type TableToPlan } from '../../../services/odps/plan/plan-stages.ts';
 import { comparable } from '../../services/odps/plan/compare-rows.ts';
 import { read, runStages, type TestTable } from '../../services/odps/plan/run-stages.ts';

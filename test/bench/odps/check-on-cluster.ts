@@ -14,7 +14,7 @@ import { traceJob } from '../../../infra/cli/fuxi/job-trace.ts';
 import { createWorkflowPort } from '../../../infra/temporal/workflow-port.ts';
 import { openDatabase } from '../../../services/base/database.ts';
 import { messageOf } from '../../../services/base/errors.ts';
-import { connectObjects } from '../../../services/fuxi/client.ts';
+import { connectObjects } from '../../../services/datasets/client.ts';
 import type { StageProgress } from '../../../services/odps/contract.ts';
 import { createSqlEngine } from '../../../services/odps/engine/engine.ts';
 import { stagesId } from '../../../services/odps/query-contract.ts';

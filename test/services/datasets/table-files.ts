@@ -1,5 +1,6 @@
-import { planTable, type TableFile } from '../../../services/datasets/client.ts';
-import type { TableFormat, TableOptions, TableReading } from '../../../services/datasets/contract.ts';
+import type { TableFile } from '../../../services/datasets/client.ts';
+import type { TableOptions, TableReading, TextFormat } from '../../../services/datasets/contract.ts';
+import { planTable } from '../../../services/datasets/schema/plan-table.ts';
 
 /** Files in memory, which come in blocks of `blockBytes`. */
 export const tableFiles = (contents: readonly (string | Buffer)[], blockBytes = 1 << 20): TableFile[] =>
@@ -15,7 +16,7 @@ export const tableFiles = (contents: readonly (string | Buffer)[], blockBytes = 
 /** How files are read. `query`: the columns that it names. */
 export const readingOf = (
   contents: readonly (string | Buffer)[],
-  { format = 'csv', query = '', ...options }: TableOptions & { format?: TableFormat; query?: string } = {},
+  { format = 'csv', query = '', ...options }: TableOptions & { format?: TextFormat; query?: string } = {},
 ): Promise<TableReading> => planTable(tableFiles(contents), format, new Set(query.split(' ').filter(Boolean)), options);
 
 /** `name type` of each column. */

@@ -2,7 +2,7 @@ import pg from 'pg';
 import { Registry } from 'prom-client';
 import { beforeEach, expect, test } from 'vitest';
 import { createMetrics, type Metrics } from '../../../services/base/metrics.ts';
-import type { Storage } from '../../../services/fuxi/client.ts';
+import type { Storage } from '../../../services/datasets/client.ts';
 import { SqlError } from '../../../services/odps/contract.ts';
 import { countReads } from '../../../services/odps/count-reads.ts';
 import { measureQueries } from '../../../services/odps/measure-queries.ts';

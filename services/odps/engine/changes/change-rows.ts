@@ -1,6 +1,6 @@
 /** `update` and `delete`, by copy-on-write: files are immutable, so those with matching rows are rewritten and the others stay. */
 import { hasCode } from '../../../base/errors.ts';
-import { quotedName } from '../../../fuxi/client.ts';
+import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf, Part } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';

@@ -1,6 +1,6 @@
 /** `copy … to` writes the rows of a query to a file, and `copy … from` adds those of a file to a table. */
 import { join } from 'node:path';
-import { exactRows, quoted, quotedName } from '../../../fuxi/client.ts';
+import { exactRows, quoted, quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';

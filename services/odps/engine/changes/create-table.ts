@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { quotedName } from '../../../fuxi/client.ts';
+import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';

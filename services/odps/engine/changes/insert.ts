@@ -1,4 +1,4 @@
-import { quotedName } from '../../../fuxi/client.ts';
+import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';

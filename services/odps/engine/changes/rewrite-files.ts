@@ -2,7 +2,7 @@ import { createWriteStream } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { parquetQuery, quotedName } from '../../../fuxi/client.ts';
+import { parquetQuery, quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
 import type { GivenColumn } from '../check-values.ts';

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Database, openDatabase, quoted } from '../../../../services/fuxi/client.ts';
+import { type Database, openDatabase, quoted } from '../../../../services/datasets/client.ts';
 import { exactRows } from '../../../../services/datasets/parquet/exact-parquet.ts';
 
 let directory: string;

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { attemptPath, type InputFormat, type Program } from '../../../../services/fuxi/contract.ts';
+import type { InputFormat } from '../../../../services/datasets/contract.ts';
+import { attemptPath, type Program } from '../../../../services/fuxi/contract.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;

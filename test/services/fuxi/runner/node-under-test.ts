@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { newId } from '../../../../services/base/ids.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
+import type { SplitsFile } from '../../../../services/datasets/contract.ts';
 import {
   type AttemptResult,
   type BatchHeartbeat,
@@ -12,7 +13,6 @@ import {
   type PartialSignal,
   type Program,
   type SideInputs,
-  type SplitsFile,
   type TaskInput,
   type TaskOutput,
   taskDirectory,

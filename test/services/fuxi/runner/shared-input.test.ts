@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { attemptPath, type InputFormat, type Program } from '../../../../services/fuxi/contract.ts';
+import type { InputFormat } from '../../../../services/datasets/contract.ts';
 import { SharedFiles } from '../../../../services/datasets/files/shared-files.ts';
 import { versionOf } from '../../../../services/datasets/files-contract.ts';
+import { attemptPath, type Program } from '../../../../services/fuxi/contract.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let directory: string;

@@ -1,12 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  attemptPath,
-  type InputFormat,
-  type Program,
-  type SideInputs,
-  type TaskInput,
-  type TaskOutput,
-} from '../../../../services/fuxi/contract.ts';
+import type { InputFormat } from '../../../../services/datasets/contract.ts';
+import { attemptPath, type Program, type SideInputs, type TaskInput, type TaskOutput } from '../../../../services/fuxi/contract.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;

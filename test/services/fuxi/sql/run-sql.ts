@@ -1,15 +1,16 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { InputFormat, SplitsFile, TableFormat } from '../../../../services/fuxi/contract.ts';
+import type { InputFormat, SplitsFile, TableFormat } from '../../../../services/datasets/contract.ts';
 import type { Cursor } from '../../../../services/datasets/core/cursor.ts';
 import { formatFacts } from '../../../../services/datasets/core/formats.ts';
 import type { Piece } from '../../../../services/datasets/files/input-files.ts';
+import type { OpenInput } from '../../../../services/datasets/files/open-input.ts';
+import { textPieces } from '../../../../services/datasets/files/text-pieces.ts';
 import type { AttemptOrder } from '../../../../services/fuxi/runner/messages.ts';
 import type { AttemptOutput } from '../../../../services/fuxi/runner/output.ts';
 import { FilesOutput } from '../../../../services/fuxi/runner/output-files.ts';
-import type { OpenInput, RunnerServices } from '../../../../services/fuxi/runner/parts.ts';
-import { textPieces } from '../../../../services/datasets/files/text-pieces.ts';
+import type { RunnerServices } from '../../../../services/fuxi/runner/parts.ts';
 import { prepareSql } from '../../../../services/fuxi/sql/prepare-sql.ts';
 import type { PanguFile } from '../../../../services/pangu/contract.ts';
 

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { describe, expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
-import type { SplitsFile } from '../../../../services/fuxi/contract.ts';
+import type { SplitsFile } from '../../../../services/datasets/contract.ts';
 import { openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { planParquet } from '../../../../services/datasets/parquet/plan-parquet.ts';
 import { readingOf, tableFiles } from '../../datasets/table-files.ts';

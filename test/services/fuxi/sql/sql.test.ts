@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import type { SplitsFile } from '../../../../services/fuxi/contract.ts';
+import type { SplitsFile } from '../../../../services/datasets/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document.ts';
 import { sqlProblems } from '../../../../services/fuxi/sql/check-job.ts';
 import { files, runSql, type SqlOptions, shuffled } from './run-sql.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DuckDBValue } from '@duckdb/node-api';
 import { type Database, openDatabase } from '../../../../services/base/database.ts';
-import { connectObjects } from '../../../../services/fuxi/client.ts';
+import { connectObjects } from '../../../../services/datasets/client.ts';
 import { FuxiError } from '../../../../services/fuxi/contract.ts';
 import type { QueryPlan } from '../../../../services/fuxi/query-contract.ts';
 import { createSqlEngine, type EngineOptions } from '../../../../services/odps/engine/engine.ts';

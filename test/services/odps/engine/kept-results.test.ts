@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Database, openDatabase } from '../../../../services/fuxi/client.ts';
+import { type Database, openDatabase } from '../../../../services/datasets/client.ts';
 import { isRepeatable } from '../../../../services/odps/engine/is-repeatable.ts';
 import { KeptResults } from '../../../../services/odps/engine/kept-results.ts';
 import { RESULT } from '../../../../services/odps/engine/run-query.ts';

@@ -2,6 +2,7 @@ import { createFindKey } from '../../../../services/access-keys/client.ts';
 import { secretOf } from '../../../../services/access-keys/secret.ts';
 import { accessKeys } from '../../../../services/access-keys/tables.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
+import { icebergHandler } from '../../../../services/odps/client.ts';
 import { serveS3 } from '../../../../services/oss/http/server.ts';
 import { openStore } from '../../../../services/oss/store/open-store.ts';
 import { type EngineUnderTest, startEngine } from '../engine/engine-under-test.ts';
@@ -28,7 +29,7 @@ export async function openCatalogue(): Promise<CatalogueUnderTest> {
   }
   const store = openStore({ db, pangu });
   const server = await serveS3({
-    ...{ store, tables: { db, pangu }, findKey: createFindKey(db, CLUSTER_KEY) },
+    ...{ store, tables: { iceberg: icebergHandler, db, pangu }, findKey: createFindKey(db, CLUSTER_KEY) },
     ...{ domains: [], region: 'local', cluster: 'test', log: silentLogger },
   });
   return {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { quoted } from '../../../../services/fuxi/client.ts';
+import { quoted } from '../../../../services/datasets/client.ts';
 import { OPTIMIZERS_OFF } from '../../../../services/datasets/duckdb/planner.ts';
 import { assertKnownPlan } from '../../../../services/odps/plan/known-plan.ts';
 import { parsePlan } from '../../../../services/odps/plan/parse-plan.ts';

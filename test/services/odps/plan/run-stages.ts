@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api';
-import { quoted, quotedName } from '../../../../services/fuxi/client.ts';
+import { quoted, quotedName } from '../../../../services/datasets/client.ts';
 import type { QueryStage, StageRead } from '../../../../services/fuxi/query-contract.ts';
 
 /** A table of Parquet files. */

@@ -1,0 +1,37 @@
+import type { TableColumn, TableOptions, TableReading, TextFormat } from '../contract.ts';
+import { planCsv } from './plan-csv.ts';
+import { planJson } from './plan-json.ts';
+import type { TableFile } from './samples.ts';
+
+/** @param named the columns that a query names, in lower case. They tell a header from data */
+export async function planTable(
+  files: readonly TableFile[],
+  format: TextFormat,
+  named: ReadonlySet<string> = new Set(),
+  { encoding, ...others }: TableOptions = {},
+): Promise<TableReading> {
+  // A decoder would replace what is not UTF-8 without a word.
+  const options: TableOptions = encoding === undefined || /^utf-?8$/i.test(encoding) ? others : { ...others, encoding };
+  const reading = format === 'csv' ? await planCsv(files, named, options) : await planJson(files, options);
+  return withTypes(options.encoding === undefined ? reading : { ...reading, encoding: options.encoding }, options, format);
+}
+
+const typeOf = (type: string): Pick<TableColumn, 'type' | 'isMixed'> =>
+  type.toLowerCase() === 'mixed' ? { type: 'VARCHAR', isMixed: true } : { type };
+
+/** Types that were set by hand hold whatever the values look like. JSON gets columns for keys that its samples lacked. */
+function withTypes(reading: TableReading, { types = {} }: TableOptions, format: TextFormat): TableReading {
+  const given = new Map(
+    Object.entries(types).map(([name, type]) => [name.toLowerCase(), { name, ...typeOf(type), isGiven: true as const }]),
+  );
+  const columns = reading.columns.map((column) => {
+    const set = given.get(column.name.toLowerCase());
+    given.delete(column.name.toLowerCase());
+    const { name, key, written } = column;
+    return set ? { ...set, name, ...(key === undefined ? {} : { key }), ...(written ? { written } : {}) } : column;
+  });
+  if (format === 'json') return { ...reading, columns: [...columns, ...given.values()] };
+  const unknown = [...given.values()].map(({ name }) => name);
+  const notes = unknown.length > 0 ? [`"types" names ${unknown.join(', ')}, which no file has`] : [];
+  return { ...reading, columns, ...(notes.length > 0 ? { notes: [...(reading.notes ?? []), ...notes] } : {}) };
+}
