@@ -7,24 +7,28 @@ import { MOVE_TIMEOUT_MS, type StepRequest, stepping } from './stepping.ts';
 /** Few parallel moves, because the cluster's normal work has priority. */
 const MOVES_AT_ONCE = 4;
 const PAGE = 500;
-/** Bytes that are planned at a time. Later moves are planned with the state at that time. */
+/** Maximum bytes per plan. Later moves are planned from fresh cluster state. */
 const PLAN_BYTES_MAX = 4 * 1024 ** 3;
 
 interface BalanceRequest extends Omit<StepRequest, 'bytesPerSecond'> {
   bytesPerSecond?: number;
-  /** Nodes that were above their share when the balance was planned. Only these give replicas away. @default the nodes that are above their share now */
+  /**
+   * Source nodes: those above their target when the balance was planned. Only these give replicas away. @default the nodes that are above their
+   * target now
+   */
   givers?: string[];
 }
 
 /**
- * One step of making all nodes equally full. The planner chooses among the replicas that have been listed so far on nodes with too much data. If it can
- * move none of them, more are listed. The balance is done when all are listed. Chunks that lack replicas are not moved, because a repair will copy them.
+ * One step of rebalancing, which makes all nodes equally full. Lists the replicas of overfull nodes page by page and plans moves for each page; the
+ * next page is read when no replica of the current one can move. The balance is done after the last page. Under-replicated chunks are not moved,
+ * because a repair will copy them.
  */
 export function createBalanceStep({ panguMaster }: PanguServices) {
   return async function balanceStep(request: BalanceRequest): Promise<WorkStep> {
     const mayGive = request.givers && new Set(request.givers);
     const bytesPerSecond = request.bytesPerSecond ?? (await panguMaster.healingSettings({})).repairBytesPerSecond;
-    /** The position in each source node's list of replicas; undefined at its end. */
+    /** Paging cursor in each source node's list of replicas; undefined after the last page. */
     const cursors = new Map<string, string | undefined>();
     const nodesNow = async () => {
       const [{ servers }, { bytes: missingBytes }] = await Promise.all([panguMaster.servers({}), panguMaster.lacking({ limit: 1 })]);

@@ -5,7 +5,7 @@ import type { ChunkServerState } from '../../services/pangu/master-contract.ts';
 import type { WorkKind, WorkNode, WorkPlan } from '../../services/pangu/work-contract.ts';
 import type { PanguServices } from './services.ts';
 
-/** Number of chunks that are listed. If more are lacking, the counts by copies cover only these. */
+/** Maximum number of under-replicated chunks to list. The plan's `byCopies` counts only these. */
 const LOOK = 10_000;
 
 /** Examines the cluster and returns a plan before anything is changed. Refuses work that can't be completed, with the reason. */

@@ -4,13 +4,16 @@ import type { WorkStep } from '../../services/pangu/work-contract.ts';
 import type { PanguServices } from './services.ts';
 import { describeWaiting, MOVE_TIMEOUT_MS, type StepRequest, stepping } from './stepping.ts';
 
-/** Number of chunks that are listed at a time. */
+/** Number of under-replicated chunks listed at a time. */
 const LOOK = 1_000;
-/** While this claim lasts, the masters' control loop copies nothing. It is renewed every 20 s. */
+/** Duration of the repair claim, during which the masters' control loop copies nothing. It is renewed every 20 s. */
 export const CLAIM_MS = 60_000;
 const CLAIM_AGAIN_MS = 20_000;
 
-/** One step of creating missing replicas. Chunks with the fewest replicas come first. A retry continues with those that are still missing. */
+/**
+ * One step of re-replicating under-replicated chunks, those with the fewest replicas first. A retry continues with the replicas that are still
+ * missing.
+ */
 export function createRepairStep({ panguMaster }: PanguServices) {
   return async function repairStep(
     request: Omit<StepRequest, 'bytesPerSecond'> & { holder: string; bytesPerSecond?: number },
@@ -42,7 +45,7 @@ export function createRepairStep({ panguMaster }: PanguServices) {
       clearInterval(claiming);
     }
 
-    /** Copies the chunks of one list. */
+    /** Re-replicates one page of under-replicated chunks. */
     async function copyAll(step: Parameters<Parameters<typeof stepping>[1]>[0]): Promise<void> {
       const [{ lacking }, { servers }] = await Promise.all([panguMaster.lacking({ limit: LOOK }), panguMaster.servers({})]);
       const nodes = servers.filter(({ up }) => up).map(({ node: id, rack, freeBytes, draining }) => ({ id, rack, freeBytes, draining }));

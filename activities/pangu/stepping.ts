@@ -7,7 +7,7 @@ import type { WorkStep } from '../../services/pangu/work-contract.ts';
  * a cancellation. It then starts nothing new, waits for running copies and returns its counts, so everything that was copied is counted.
  */
 export interface Stepping {
-  /** Whether there is time to start more. */
+  /** Whether the step may start more work: it has time left and is not cancelled. */
   more(): boolean;
   /** Waits until the rate limit allows these bytes. Returns false if the step must stop. */
   admit(bytes: number): Promise<boolean>;
@@ -15,7 +15,7 @@ export interface Stepping {
   sleep(ms: number): Promise<void>;
   /** Time since the step started. */
   elapsedMs(): number;
-  /** The rate limit for each copy if this many run in parallel. */
+  /** The rate limit of each copy when `atOnce` copies run in parallel. */
   paceOfOne(atOnce: number): number;
   readonly total: Pick<WorkStep, 'replicas' | 'bytes'>;
 }
@@ -59,10 +59,10 @@ export async function stepping<T>({ stepMs, bytesPerSecond }: StepRequest, work:
   }
 }
 
-/** Enough time for the largest chunk on a slow disk, to try each of its replicas. */
+/** Long enough to try each replica of the largest chunk as the source, on a slow disk. */
 export const MOVE_TIMEOUT_MS = 15 * 60_000;
 
-/** `3 replicas: being written to; 1 replica: no other server has 64 bytes free`. */
+/** Summarises why replicas are waiting: `3 replicas: being written to; 1 replica: no other server has 64 bytes free`. */
 export function describeWaiting(waiting: ReadonlyMap<string, number>): string {
   return [...waiting]
     .map(([why, count]) => `${count} ${count === 1 ? 'replica' : 'replicas'}: ${why}`)

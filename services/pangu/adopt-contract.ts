@@ -5,29 +5,28 @@ import { bytesSchema, chunkBytesSchema, idSchema, nodeSchema, offsetSchema, path
 import { FILE_KINDS } from './core/states.ts';
 import { chunkHeaderSchema, HEADERS_MAX } from './header-contract.ts';
 
-/** Master methods that bring back files whose chunks are on the disks but in no row of the database (client/adopt.ts). Part of `masterService`. */
+/** Master methods that recover files whose chunks are on disk but have no rows in the database (client/adopt.ts). Part of `masterService`. */
 const ADMIN = { operation: 'admin', on: wholeOf('pangu') } as const;
 
 const nodesSchema = z.array(nodeSchema).min(1).max(4096);
 
 export const adoptMethods = {
   /**
-   * Lists the chunk files of a node whose chunk is in no row, ordered by id, after `after`. Leftovers of files that are in the tables are not
-   * listed: the sweep deletes those.
-   * Errors: EIO (the node's chunk server is down).
+   * Lists a node's chunk files that have no row in the database, ordered by id, after `after`. Leftovers of files that the database knows are not
+   * listed: the sweep deletes those. Errors: EIO (the node's chunk server is down).
    */
   unknownChunks: idempotentMethod({
     request: z.object({ node: nodeSchema, after: idSchema.optional(), limit: z.int().min(1).max(HEADERS_MAX) }),
     response: z.object({
       chunks: z.array(chunkHeaderSchema),
       unreadable: z.array(z.object({ chunk: idSchema, reason: z.string() })),
-      /** Where to continue; absent at the end. */
+      /** Cursor for the next page; absent on the last page. */
       next: idSchema.optional(),
     }),
     access: ADMIN,
   }),
   /**
-   * Seals a chunk that is in no row on all of these nodes, and verifies it. `length`: where to seal it; absent: keep all bytes.
+   * Seals and verifies, on all of these nodes, a chunk that has no row in the database. `length`: where to seal it; if absent, all bytes are kept.
    * @returns the replicas that are long enough; `damaged`: each of them has blocks with a wrong checksum. A chunk that has a row by now is not
    * changed.
    */
@@ -37,9 +36,8 @@ export const adoptMethods = {
     access: ADMIN,
   }),
   /**
-   * Creates the rows of a file for chunks that were secured, in one transaction. Ranges that no chunk covers cannot be read. A repeated call
-   * returns the path of the file.
-   * Errors: EINVAL (gaps without `partial`, or some of the chunks already have rows), EDQUOT, ENOTDIR.
+   * Creates a file's rows, in one transaction, from chunks that `secureChunk` has sealed. Ranges that no chunk covers cannot be read. A repeated call
+   * returns the path of the file. Errors: EINVAL (gaps without `partial`, or some of the chunks already have rows), EDQUOT, ENOTDIR.
    */
   adoptFile: idempotentMethod({
     request: z.object({

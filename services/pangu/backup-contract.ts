@@ -39,7 +39,7 @@ export const backupMethods = {
       length: bytesSchema.optional(),
       /** The version of a chunk. Only chunks of `random` files have one. */
       version: z.int(),
-      /** The stamp that a replica of a `random` file must have. */
+      /** The stamp (write counter) that a replica of a `random` file must have. */
       stamp: z.int().optional(),
       /** Valid replicas come first. */
       replicas: z.array(replicaSchema),

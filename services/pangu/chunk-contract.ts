@@ -50,7 +50,10 @@ export const CHUNK_SERVICE = 'pangu-chunk';
 /** CRC32C of each piece of an attachment. Pieces end where blocks of the chunk end. */
 const crcsSchema = z.array(crcSchema).max(READ_BYTES_MAX / BLOCK_BYTES + 1);
 
-/** Where the last executed call of a log writer put its records in this chunk. A writer that got no reply asks for this. */
+/**
+ * Records where a log writer's last executed call put its records in this chunk. A writer that got no reply uses it to learn whether the call was
+ * applied.
+ */
 export const logMarkSchema = z.object({
   writer: idSchema,
   /** The writer's own call counter. */
@@ -62,16 +65,16 @@ export type LogMark = z.infer<typeof logMarkSchema>;
 
 const diskMarkSchema = z.object({
   disk: z.string(),
-  /** The mark that the disk had before this call. */
+  /** The storage mark that the disk had before this call. */
   before: storageMarkSchema.optional(),
-  /** The disk has the new mark now. */
+  /** Whether the disk accepted the new mark. */
   marked: z.boolean(),
-  /** Ids of some of its chunks, if the disk has chunks but had no mark. */
+  /** Ids of some of the disk's chunks, if it has chunks but had no mark. */
   sample: z.array(z.string()),
 });
 export type DiskMark = z.infer<typeof diskMarkSchema>;
 
-/** What a replica of an open chunk reports in addition to its length. */
+/** Fields that a replica of an open chunk reports in addition to its length. */
 const endFields = {
   /** The replica has everything that it ever acknowledged. Not set after a restart if something is damaged or was not synced. */
   certain: z.boolean().optional(),
@@ -80,8 +83,8 @@ const endFields = {
 };
 
 /**
- * A chunk server does not know which file a chunk belongs to, so callers need a ticket (chunk/permission.ts). `peer`: masters and other chunk
- * servers.
+ * Access rule for data calls. A chunk server does not know which file a chunk belongs to, so callers need a ticket (chunk/permission.ts). `PEER`
+ * admits only masters and other chunk servers.
  */
 const WITH_TICKET = 'identified';
 const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
@@ -122,7 +125,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
         length: offsetSchema.optional(),
         durable: z.boolean(),
         ticket: ticketSchema,
-        /** Set for a log's chunk when a master has stored the marks, so that this server may forget them. */
+        /** Set for a log's chunk once a master has stored the writers' marks, so that this server may drop them. */
         forget: z.boolean().optional(),
       }),
       response: z.object({ length: z.int(), marks: z.array(logMarkSchema).optional(), ...endFields }),
@@ -138,7 +141,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
         length: z.int(),
         acknowledgedLength: z.int(),
         sealed: z.boolean(),
-        /** Whether this server is the primary of a log's chunk, which orders the records. What it acknowledges is complete. */
+        /** Whether this server is the primary of a log's chunk, which orders the records. The primary's `acknowledgedLength` is authoritative. */
         leads: z.boolean().optional(),
         certain: endFields.certain,
       }),
@@ -189,7 +192,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
     /** Returns the path of a sealed chunk's file. A reader on the same node opens the file directly if the operating system permits it. */
     localPath: idempotentMethod({
       request: z.object({ node: nodeSchema, chunk: idSchema, ticket: ticketSchema }),
-      /** Absent while the chunk is being written. */
+      /** `place`, the location of the data, is absent while the chunk is being written. */
       response: z.object({ place: z.object({ path: z.string(), dataOffset: z.int() }).optional() }),
       access: WITH_TICKET,
     }),
@@ -249,14 +252,14 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
       request: z.object({
         node: nodeSchema,
         chunks: z.array(idSchema).max(DELETE_MAX),
-        /** The mark of the database that the caller uses. */
+        /** The storage mark of the caller's database. */
         storage: storageMarkSchema.omit({ atMs: true }).optional(),
       }),
       access: PEER,
     }),
     /**
-     * Moves chunks that are in no row to the quarantine of their disk, and deletes chunks that have been in quarantine for longer than `keepMs`.
-     * A request for a quarantined chunk restores it. Chunks that do not exist are ignored.
+     * Moves chunks that have no row in the database to the quarantine of their disk, and deletes chunks that have been in quarantine for longer than
+     * `keepMs`. A request for a quarantined chunk restores it. Chunks that do not exist are ignored.
      */
     quarantine: idempotentMethod({
       request: z.object({ node: nodeSchema, chunks: z.array(idSchema).max(DELETE_MAX), keepMs: z.int().min(0) }),

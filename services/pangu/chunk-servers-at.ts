@@ -1,7 +1,7 @@
 import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import { type ChunkServerContract, chunkServerService } from './chunk-contract.ts';
 
-/** More than a cluster has. Servers can have a new address after a restart. */
+/** Cache size: more servers than a cluster has. A limit is needed because a server can get a new address with each restart. */
 const REMEMBERED_MAX = 4_096;
 
 /**

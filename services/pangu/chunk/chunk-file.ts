@@ -21,18 +21,18 @@ export type Finish = 'none' | 'sync' | 'seal';
 type SyncDirectory = () => Promise<void>;
 
 /**
- * One chunk: its file and its state in memory (see core/chunk-format.ts for the layout).
+ * One chunk: its file and its state in memory (see core/chunk-format.ts for the layout). Invariants:
  *
- *   protected ≤ length ≤ accepted ≤ capacity: bytes in the last synced record, written and verified bytes, queued bytes
- *   appends are accepted in order of offset and written one after another; reads run in parallel, up to `length`
- *   after a failed write no more appends are possible, but the chunk can still be sealed at its length
- *   after a failed sync the chunk is lost, because the kernel may have dropped pages that it could not write
+ * - protected (bytes in the last synced record) ≤ length (written and verified) ≤ accepted (queued) ≤ capacity
+ * - Appends are accepted in order of offset and written one after another. Reads run in parallel, up to `length`.
+ * - After a failed write no more appends are possible, but the chunk can still be sealed at its length.
+ * - After a failed sync the chunk is lost, because the kernel may have dropped pages that it could not write.
  */
 export class ChunkFile {
   readonly chunk: string;
   readonly capacityBytes: number;
   readonly #disk: DiskCalls;
-  /** Says which bytes of a log's chunk belong to which records. */
+  /** For a log's chunk, the index of which bytes belong to which records. */
   readonly log: LogRegion;
   readonly #fd: number;
   readonly #dataOffset: number;
@@ -82,7 +82,7 @@ export class ChunkFile {
     return this.#memory;
   }
 
-  /** The file that the chunk belongs to, if known since it was opened. */
+  /** The Pangu file that the chunk belongs to, if it has been set since the chunk was opened. */
   get origin(): ChunkOrigin | undefined {
     return this.#records.origin;
   }
@@ -123,9 +123,8 @@ export class ChunkFile {
   }
 
   /**
-   * Appends bytes at `offset`. Waits a moment for missing earlier bytes, unless the caller gives up. Resolves when the bytes are written, and
-   * with `finish` synced or sealed.
-   * Errors: BadChecksum (damaged in transit), BadRange, Sealed, NoSpace, DiskFailed.
+   * Appends bytes at `offset`. If earlier bytes have not arrived yet, waits briefly for them, unless the caller aborts. Resolves when the bytes are
+   * written, and synced or sealed as `finish` requests. Errors: BadChecksum (damaged in transit), BadRange, Sealed, NoSpace, DiskFailed.
    */
   async append(
     offset: number,
@@ -183,7 +182,7 @@ export class ChunkFile {
     this.#lost ??= error;
   }
 
-  /** Removes the log records of a sealed chunk once a master has stored them. */
+  /** Removes the log region of a sealed chunk, once a master has stored the writers' marks. */
   dropLog(): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#sealed) await this.log.drop(this.#dataOffset + this.#length);
@@ -191,10 +190,9 @@ export class ChunkFile {
   }
 
   /**
-   * Reads bytes [offset, offset + length) with the CRC32C of each piece. All blocks are verified; with `toBeChecked`, only partly requested ones,
-   * because the receiver verifies whole blocks with the checksums that are sent along. The bytes are in `blocks`, which the caller may return for
-   * reuse (`recycleAttachment`).
-   * Errors: BadRange, BadChecksum, DiskFailed.
+   * Reads bytes [offset, offset + length) with the CRC32C of each piece. Verifies every block; with `receiverVerifies`, only partly requested blocks,
+   * because the receiver checks whole blocks against the checksums that are sent along. `blocks` is the underlying buffer, which the caller may
+   * return for reuse (`recycleAttachment`). Errors: BadRange, BadChecksum, DiskFailed.
    */
   async read(offset: number, length: number, toBeChecked = false): Promise<{ bytes: Buffer; crcs: number[]; blocks: Buffer }> {
     if (this.#lost) throw this.#lost;
@@ -325,12 +323,12 @@ export class ChunkFile {
     // The bytes that were read may still be only in the kernel's memory, and the next record overwrites one of the two existing ones.
     await this.#sync();
     if (!this.#sealed) return;
-    // Write the record to both places, so that the next opening need not verify the whole chunk.
+    // Write the record to both slots, so that the next open need not verify the whole chunk.
     this.#records.forget();
     await this.#writeRecord(true, false);
   }
 
-  /** Keeps the log up to the last valid frame with valid data. */
+  /** Truncates the log after the last frame that is valid and has valid data. */
   async #recoverLog(): Promise<void> {
     const { length, tailCrc, wasCut } = await this.log.verify(this.#dataOffset, this.#table);
     this.#memory = wasCut ? 'cut' : 'synced';

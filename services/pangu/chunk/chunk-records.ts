@@ -12,7 +12,10 @@ import type { ChunkOrigin } from '../core/chunk-origin.ts';
 import { crc } from '../crc.ts';
 import type { DiskCalls } from './disk.ts';
 
-/** The records before the data of a chunk file. The last record on disk stays valid until the next one is written (core/chunk-format.ts). */
+/**
+ * The header records (length and sealed flag) of a chunk file. They alternate between two slots, so the last record on disk stays valid while the
+ * next one is written (core/chunk-format.ts).
+ */
 export class ChunkRecords {
   readonly #disk: DiskCalls;
   readonly #fd: number;
@@ -23,7 +26,7 @@ export class ChunkRecords {
   #headerWritten = false;
   /** Written with the header; setting it later has no effect. */
   origin: ChunkOrigin | undefined;
-  /** The newest valid record, the highest number used, and the number of the newest record that is known to be on disk. */
+  /** The newest valid record, the highest sequence number used, and the sequence number of the newest record that is known to be on disk. */
   #newest: ChunkRecord | undefined;
   #sequence = 0;
   #protectedSequence = 0;
@@ -45,7 +48,7 @@ export class ChunkRecords {
     return this.#newest?.length ?? 0;
   }
 
-  /** State of an existing file. `newest`: undefined if no record is valid. `sequence`: that of the newest one written. */
+  /** Initialises from an existing file. `newest`: undefined if no record is valid. `sequence`: the highest sequence number written. */
   found(newest: ChunkRecord | undefined, sequence: number): void {
     this.#headerWritten = true;
     this.#newest = newest;
@@ -67,7 +70,7 @@ export class ChunkRecords {
   /** Writes a record, unless the newest one has the same content. */
   async write(wanted: Omit<ChunkRecord, 'sequence'>): Promise<void> {
     if (this.#newest?.length === wanted.length && this.#newest.sealed === wanted.sealed) return;
-    // Do not overwrite the record that is known to be on disk: skip a number if it would.
+    // Do not overwrite the slot of the record that is known to be on disk: skip a sequence number if needed.
     let sequence = this.#sequence + 1;
     if (sequence % 2 === this.#protectedSequence % 2) sequence += 1;
     const record = { ...wanted, sequence };

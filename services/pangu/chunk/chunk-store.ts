@@ -31,8 +31,8 @@ interface Entry {
 }
 
 /**
- * The chunks of one server; each is a file on one of its disks (disks/disk-set.ts). Nothing is scanned at the start: a chunk is opened when it is
- * first used. Files are deleted only on request of a master. A damaged file stays, and readers get an error.
+ * The chunks of one server; each is a file on one of its disks (disks/disk-set.ts). Nothing is scanned at startup: a chunk is opened when it is first
+ * used. Files are deleted only on request of a master. A damaged file stays, and readers get an error.
  */
 export class ChunkStore {
   readonly disks: DiskSet;
@@ -59,7 +59,10 @@ export class ChunkStore {
     return this.#with(chunk, () => this.#find(chunk), work);
   }
 
-  /** Works like `use`, but first checks the file by its name, as after a restart. It is for callers that need to be sure that the replica exists. */
+  /**
+   * Works like `use`, but first reopens the file by name and checks its header, as a restart would. For callers that must be sure that the replica is
+   * on disk.
+   */
   useAnew<T>(chunk: string, work: (file: ChunkFile) => Promise<T>): Promise<T> {
     return this.use(chunk, async (file) => {
       const entry = this.#entries.get(chunk);
@@ -102,7 +105,7 @@ export class ChunkStore {
         try {
           return await this.#find(chunk);
         } catch (error) {
-          // If the chunk was not found because a disk is out, create it here: if it had been started on that disk, this would be known.
+          // If the chunk was not found because a disk is unavailable, create it here: had it been started on that disk, the cache would say so.
           const elsewhere = hasCode(error, 'DiskFailed') && this.disks.isIncomplete && !this.disks.isKnown(chunk);
           if (!hasCode(error, 'NoChunk') && !elsewhere) throw error;
         }
@@ -134,7 +137,7 @@ export class ChunkStore {
     this.disks.forget(chunk);
   }
 
-  /** Moves a chunk that is in no row to the quarantine of its disk. The next request for it restores it. Errors: DiskFailed. */
+  /** Moves a chunk that has no row in the database to the quarantine of its disk. The next request for it restores it. Errors: DiskFailed. */
   async setAside(chunk: string): Promise<boolean> {
     this.#letGo(chunk);
     const aside = await Promise.all(this.disks.usable.map((disk) => disk.setAside(chunk)));
@@ -155,8 +158,8 @@ export class ChunkStore {
   }
 
   /**
-   * Runs `work` on a sealed chunk that has no other user, with its current disk; returns undefined if there is no such chunk. `work` calls
-   * `become` with the new disk. If the chunk still has no other user then, the next one opens it there.
+   * Runs `work` on a sealed chunk, with its current disk; returns undefined if the chunk cannot be moved now. `work` calls `switchTo` with the new
+   * disk. That succeeds only if the chunk has no other user, and the next user then opens it there.
    */
   async useToMove<T>(
     chunk: string,
@@ -164,7 +167,7 @@ export class ChunkStore {
   ): Promise<T | undefined> {
     return this.use(chunk, async ({ sealed, length, log }) => {
       const entry = this.#entries.get(chunk);
-      // The records of a log that a master does not have yet would be lost.
+      // Do not move a chunk with a log region: log records that no master has stored yet would be lost.
       if (!sealed || !entry || (await log.isThere())) return undefined;
       const { file, disk } = await entry.open;
       const become = (to: ChunkDisk): boolean => {
@@ -177,7 +180,7 @@ export class ChunkStore {
     });
   }
 
-  /** Returns undefined if the chunk is being written. Errors: NoChunk, BadChecksum, DiskFailed. */
+  /** The path of a sealed chunk's file and the offset of its data; undefined if the chunk is being written. Errors: NoChunk, BadChecksum, DiskFailed. */
   async placeOfSealed(chunk: string): Promise<{ path: string; dataOffset: number } | undefined> {
     return this.use(chunk, async ({ sealed, capacityBytes }) => {
       const entry = this.#entries.get(chunk);
@@ -259,7 +262,7 @@ export class ChunkStore {
   }
 
   async #isNowhere(chunk: string): Promise<boolean> {
-    // A disk that cannot tell may have the chunk, unless the disk has failed for good.
+    // A disk whose lookup fails may have the chunk, unless the disk is marked as failed.
     const has = await Promise.all(this.disks.usable.map((disk) => disk.has(chunk).catch(() => !disk.failed)));
     return !has.includes(true);
   }
@@ -275,7 +278,7 @@ export class ChunkStore {
     }
   }
 
-  /** Operations on open chunks of this disk return that it failed. Later ones look for the chunk again. */
+  /** Evicts the open chunks of a failed disk. Running operations on them fail; later ones search the other disks. */
   async #letGoOf(disk: ChunkDisk): Promise<void> {
     for (const [chunk, entry] of this.#entries) {
       const opened = await entry.open.catch(() => undefined);

@@ -2,8 +2,8 @@ import * as fs from 'node:fs';
 import { ChunkError } from '../chunk-contract.ts';
 
 /**
- * The file operations for chunk files, with plain descriptors: half the cost of node's FileHandle at these sizes.
- * Errors of the disk become `NoSpace` or `DiskFailed`.
+ * File operations for chunk files, on raw descriptors: half the cost of Node's FileHandle at these sizes. I/O errors become `NoSpace` or
+ * `DiskFailed`.
  */
 export function diskError(error: unknown, doing: string): ChunkError {
   const { code, message } = error as NodeJS.ErrnoException;
@@ -25,7 +25,7 @@ export function pwrite(fd: number, pieces: readonly Uint8Array[], position: numb
   });
 }
 
-/** The pieces without their first `bytes`; none of them is empty. */
+/** Drops the first `bytes` bytes from the pieces, and any empty pieces. */
 function without(pieces: readonly Uint8Array[], bytes: number): Uint8Array[] {
   const rest: Uint8Array[] = [];
   for (const piece of pieces) {
@@ -113,12 +113,12 @@ export function fsync(fd: number): Promise<void> {
   });
 }
 
-/** Does not wait: the descriptor is released in any case. */
+/** Closes without waiting: the descriptor is released in any case. */
 export function closeFile(fd: number): void {
   fs.close(fd, () => {});
 }
 
-/** All file operations as a parameter, so that tests can simulate disk errors at each step. */
+/** The file operations as an interface, so that tests can inject disk errors at each step. */
 export interface DiskCalls {
   openFile(path: string, flags: number): Promise<number>;
   createFile(path: string): Promise<number | undefined>;

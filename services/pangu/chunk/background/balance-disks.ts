@@ -20,7 +20,7 @@ export interface BalanceDisksOptions {
   bytesPerSecond?: number;
 }
 
-/** Chunks checked before the disks are measured again. */
+/** Maximum number of chunks moved before the disks are measured again. */
 const BATCH = 32;
 const BYTES_PER_SECOND = 20 * 1024 * 1024;
 

@@ -6,15 +6,15 @@ import type { ChunkStore } from '../chunk-store.ts';
 import { quarantinesOf } from '../disks/quarantines.ts';
 import type { RandomStore } from '../random/random-store.ts';
 
-/** What writers can fill in a few seconds, so that they have space until the next check. */
+/** Free space to keep on each disk: what writers can fill in a few seconds, so that it lasts until the next check. */
 const FREE_BYTES = 1024 * 1024 * 1024;
-/** Used instead for small disks: share of the disk. */
+/** Fraction of the disk to keep free, if that is less than `FREE_BYTES`. */
 const FREE_SHARE = 0.25;
 const LOOK_MS = 2_000;
-/** With more free space, the pause grows by as much, up to this. */
+/** The check interval grows in proportion to the free space, up to this limit. */
 const LOOK_MS_MAX = 30_000;
 
-/** When a disk is nearly full, deletes quarantined chunks before their time is over, oldest first. */
+/** When a disk is nearly full, deletes quarantined chunks before they expire, oldest first. */
 export function startMakingRoom(context: { store: ChunkStore; random: RandomStore; clock: Clock; log: Logger }): Loop {
   return startLoop({ name: 'quarantine', intervalMs: LOOK_MS, ...context, round: () => makeRoom(context) });
 }

@@ -6,12 +6,12 @@ import type { MasterContract } from '../../master-contract.ts';
 import type { ChunkStore } from '../chunk-store.ts';
 
 /**
- * Compares the replicas that this server should have according to the tables with its disks, page by page, and reports missing ones: after the
- * start, after a disk failure, and at intervals. Masters drop these replicas and create new ones elsewhere.
+ * Compares, page by page, the replicas that the database records for this server with its disks, and reports missing ones: at startup, after a disk
+ * failure, and at intervals. Masters drop these replicas and create new ones elsewhere.
  *
- * The server fetches the rows instead of sending a list of its chunks. So each page is a query by key, its reply fits in a message, and nothing
- * is kept in memory: a million chunks cost a million lookups of a name, spread over a quarter of an hour. Masters find chunks that are in no row
- * themselves (`list`).
+ * The server fetches the rows instead of sending a list of its chunks. So each page is a query by key, its reply fits in a message, and nothing is
+ * kept in memory: a million chunks cost a million file lookups, spread over a quarter of an hour. Masters find chunks that have no row themselves
+ * (`list`).
  */
 export interface ReportChunksOptions {
   /** @default 1_800_000 */
@@ -20,7 +20,7 @@ export interface ReportChunksOptions {
   firstMs?: number;
   /** Pause between pages, except right after a disk failure. @default 1_000 */
   pauseMs?: number;
-  /** For this long after the start, a missing disk may still be mounted. Its chunks are not reported before. @default 600_000 */
+  /** Grace period after startup in which a missing disk may still be mounted. Its chunks are not reported as lost before it ends. @default 600_000 */
   missingGraceMs?: number;
 }
 

@@ -40,9 +40,9 @@ export interface Scrub {
 export function startScrub(options: {
   store: ChunkStore;
   random: Pick<RandomStore, 'list' | 'verify'>;
-  /** Reports to masters. If it fails, it is repeated when the chunk is read the next time. */
+  /** Reports a damaged chunk to the masters. A failed report is repeated the next time the chunk is scrubbed. */
   report: (bad: { chunk: string; reason: string }) => Promise<void>;
-  /** Where to start, in [0, 1). */
+  /** Starting position of the first round, as a fraction of the chunk list in [0, 1). */
   beginAt: number;
   log: Logger;
   scrub?: ScrubOptions;
@@ -129,7 +129,7 @@ export function startScrub(options: {
   };
 }
 
-/** Returns the chunk before which this share of the list lies. */
+/** Returns a list cursor that skips about this fraction of the chunks. */
 async function placeAt(store: ChunkStore, share: number): Promise<string> {
   const { chunks, more } = await store.list('', PAGE);
   // Ids are evenly distributed, so in a long list the first characters determine the position.
