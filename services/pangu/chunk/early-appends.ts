@@ -1,9 +1,9 @@
 import type { ChunkError } from '../chunk-contract.ts';
 
-/** Small appends can overtake large ones on a connection. One that arrives too early waits this long for the earlier ones. */
+/** Small appends can overtake large ones on a connection. An append that arrives out of order waits this long for the earlier ones. */
 const GAP_WAIT_MS = 2_000;
 
-/** Appends that arrived before the bytes that precede them. */
+/** Appends that arrived out of order and wait for the preceding bytes. */
 export class EarlyAppends {
   #waiters: { offset: number; wake: (error?: ChunkError) => void }[] = [];
 

@@ -1,7 +1,7 @@
 import type { ChunkError } from '../chunk-contract.ts';
 import type { DiskCalls } from './disk.ts';
 
-/** While a chunk grows, its bytes are written to disk at this interval, so that the final sync has little left to do. */
+/** A growing chunk is synced in the background after this many bytes, so that the final sync has little left to do. */
 const FLUSH_BYTES = 8 * 1024 * 1024;
 
 export class FlushAhead {
@@ -17,7 +17,7 @@ export class FlushAhead {
     this.#failed = failed;
   }
 
-  /** Keep the descriptor open until this has resolved. */
+  /** The running background sync, if any. Keep the descriptor open until it has resolved. */
   get settled(): Promise<void> | undefined {
     return this.#flushing;
   }

@@ -31,7 +31,7 @@ export async function inspectFile(disk: ChunkDisk, chunk: string, length: number
   });
 }
 
-/** The same for an open chunk: its length is known, and its file is looked up by name without another descriptor. */
+/** Works like `inspectFile`, for an open chunk: its length is known, and its file is checked by name without opening another descriptor. */
 export async function inspectOpenFile(disk: ChunkDisk, { chunk, capacityBytes, length: known }: ChunkFile, length: number): Promise<void> {
   if (disk.failed) throw disk.failure();
   assertLength(chunk, known, length);
@@ -46,7 +46,7 @@ function assertFileBytes(chunk: string, found: number, wanted: number): void {
   if (found < wanted) throw new ChunkError('BadRange', `the file of chunk ${chunk} is truncated: it has ${found} of ${wanted} bytes`);
 }
 
-/** Attributes errors to the disk, except for a missing file. */
+/** Runs `check` and attributes its errors to the disk, except for a missing file. */
 async function told(disk: ChunkDisk, look: () => Promise<void>): Promise<void> {
   try {
     await look();

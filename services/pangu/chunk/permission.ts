@@ -5,7 +5,7 @@ import { ChunkError } from '../chunk-contract.ts';
 import { parseTicket, type TicketOperation } from '../core/ticket.ts';
 import type { TicketKey, Tickets } from '../tickets.ts';
 
-/** A ticket with an unknown key makes this server fetch the keys, at most once in this time. */
+/** Minimum interval between fetches of the ticket keys, which a ticket with an unknown key triggers. */
 const FETCH_PAUSE_MS = 1_000;
 
 /** Controls access to chunks on this server. Peers (masters and other chunk servers) may access all; other callers need a ticket for the chunk. */

@@ -13,11 +13,11 @@ import { readIdentity } from './identity.ts';
 import { Quarantine } from './quarantine.ts';
 import { readStorageMark, writeStorageMark } from './storage-file.ts';
 
-/** Written and synced to check that the disk is writable; stays there. */
+/** File that each health check writes and syncs. It is not deleted afterwards. */
 const PROBE_FILE = 'probe';
-/** A disk that does not answer a check within this time counts as failed; a busy one takes seconds. */
+/** A disk that does not answer a health check within this time counts as failed; a busy one takes seconds. */
 const LOOK_MS_MAX = 60_000;
-/** Any other disk answers within this time, if a thread is free. */
+/** Time in which a healthy disk answers a `stat`, if an I/O thread is free. */
 const OTHERS_MS_MAX = 5_000;
 
 /** Errors that are already attributed to a disk. */
@@ -34,9 +34,9 @@ export interface ChunkDiskOptions {
 }
 
 /**
- * One disk of a chunk server: `<path>/chunks/<chunk>`, `<path>/moving/` for chunks that are being moved from another disk, and
- * `<path>/quarantine/` for chunks that are in no row. All chunks are in one directory, so one sync of it covers all files that were created
- * meanwhile. A file system finds a name among millions as quickly as among a few.
+ * One disk of a chunk server: `<path>/chunks/<chunk>`, `<path>/moving/` for chunks that are being moved from another disk, and `<path>/quarantine/`
+ * for chunks that have no row in the database. All chunks are in one directory, so one sync of it covers all files that were created meanwhile. A
+ * file system finds a name among millions as quickly as among a few.
  *
  * A failed disk is not used again until the server restarts. Operations on its open chunks fail with `DiskFailed`.
  */
@@ -48,11 +48,11 @@ export class ChunkDisk {
   busy = 0;
   /** Number of chunk files; undefined until they have been counted in the background. */
   files: number | undefined;
-  /** Number of errors that it returned. */
+  /** Number of I/O errors so far. */
   errors = 0;
-  /** How long its last check took. */
+  /** Duration of the last health check. */
   checkMs = 0;
-  /** It takes no new chunks, and its chunks move to the other disks. */
+  /** A retiring disk takes no new chunks, and its chunks move to the other disks. */
   retiring: boolean;
   readonly #directory: DirectorySync;
   readonly #clock: Clock;
@@ -90,7 +90,6 @@ export class ChunkDisk {
     return this.#failure !== undefined;
   }
 
-  /** Whether it accepts new chunks. */
   get takes(): boolean {
     return !this.failed && !this.retiring;
   }
@@ -119,7 +118,7 @@ export class ChunkDisk {
     return new ChunkError('DiskFailed', `disk ${this.path} is out: ${this.#failure}`);
   }
 
-  /** The storage that it belongs to; undefined until set. */
+  /** Marks which storage the disk belongs to (core/storage-mark.ts); undefined until a master sets it. */
   get storage(): StorageMark | undefined {
     return this.#storage;
   }
@@ -194,8 +193,8 @@ export class ChunkDisk {
   }
 
   /**
-   * Must be called with every error of an operation on this disk. An error that was already attributed to another disk is ignored. @returns the
-   * error
+   * Records an error of an operation on this disk, and fails or checks the disk if the error calls for it. Must be called with every such error. One
+   * that was already attributed to another disk is ignored. @returns the error
    */
   heard<E>(error: E): E {
     if (!(error instanceof ChunkError) || HEARD.has(error)) return error;
@@ -211,7 +210,7 @@ export class ChunkDisk {
     return error;
   }
 
-  /** Checks that the disk is still the same one and writable. Otherwise marks it as failed. */
+  /** Health check: marks the disk as failed if it was replaced, unmounted or is not writable. */
   look(): Promise<void> {
     if (this.failed) return Promise.resolve();
     this.#looking ??= this.#look().finally(() => {
@@ -253,7 +252,10 @@ export class ChunkDisk {
     if (problem !== undefined) this.fail(problem);
   }
 
-  /** All file operations of the process share a few threads. If no disk answers, the fault may not be this disk's. */
+  /**
+   * Decides whether a timed-out check is this disk's fault. All file operations of the process share a few threads, so if the root file system does
+   * not answer either, it may not be.
+   */
   async #whyLate(): Promise<string | undefined> {
     const elsewhere = stat('/').then(() => `it has not answered for ${LOOK_MS_MAX / 1000} s, while other disks do`);
     const nobody = this.#clock.sleep(OTHERS_MS_MAX, undefined, { ref: false }).then(() => undefined);
@@ -287,7 +289,7 @@ export class ChunkDisk {
   }
 }
 
-/** Removes a file like `remove`, but ignores errors, for files that may stay. */
+/** Removes a chunk file and ignores errors, for files that do no harm if they stay. */
 export async function removeQuietly(disk: ChunkDisk, chunk: string): Promise<void> {
   await disk.remove(chunk).catch(() => {});
 }

@@ -38,7 +38,7 @@ export class DiskSet {
   #disks: ChunkDisk[] = [];
   /** Known disks that cannot be used. */
   #absent: FoundDisk[] = [];
-  /** The disks of chunks, in order of last use. */
+  /** LRU cache of each chunk's disk. */
   readonly #where = new Map<string, ChunkDisk>();
   readonly #listeners: ((disk: ChunkDisk) => void)[] = [];
 
@@ -65,7 +65,7 @@ export class DiskSet {
     return this.#disks.filter(({ failed }) => !failed);
   }
 
-  /** Some chunks of this server may be on a disk that is not accessible. */
+  /** Whether a disk has failed or is missing, so that some chunks of this server may be inaccessible. */
   get isIncomplete(): boolean {
     return this.isMissingSome || this.#disks.some(({ failed }) => failed);
   }
@@ -92,7 +92,7 @@ export class DiskSet {
     await Promise.all(this.#disks.map((disk) => disk.measure()));
   }
 
-  /** Checks each disk, and looks for missing ones. */
+  /** Runs each disk's health check, and takes missing disks back into use if they have reappeared. */
   async look(): Promise<void> {
     await Promise.all(this.#disks.map((disk) => disk.look()));
     for (const found of this.#absent.filter(({ state }) => state === 'missing')) {

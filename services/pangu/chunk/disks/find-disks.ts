@@ -5,20 +5,17 @@ import type { DiskState } from '../../core/disk-space.ts';
 import { type DiskIdentity, type DiskRecord, makeIdentity, readIdentity, readRecord, writeRecord } from './identity.ts';
 
 /**
- * Determines the disks of a chunk server at its start:
+ * A disk of a chunk server, as classified at startup. "The record" is the list of known disks in `disks.json`.
  *
- *   configured, of this node            used, wherever it is mounted now
- *   configured, without identity        a new disk, if this server has no record of a disk at that path; otherwise that disk is `missing`: its
- *   mount may
- *                                       have failed, and chunks must not be written to the empty mount point. An empty file system that is
- *                                       mounted there is new
- *   configured, of another node         `refused`: its chunks belong to that node
- *   not configured, but in the record   `retiring`, if it is accessible: its chunks are moved to the others. The same applies to the server's own
- *   directory
- *                                       if it has chunks
+ * - Configured, with this node's identity: used, wherever it is mounted now.
+ * - Configured, without an identity: a new disk, unless the record has a disk at that path. Then that disk is `missing`: its mount may have failed,
+ *   and chunks must not be written to the empty mount point. An empty file system that is mounted there counts as new.
+ * - Configured, with another node's identity: `refused`, because its chunks belong to that node.
+ * - In the record but not configured: `retiring` if it is accessible, so its chunks move to the other disks. The same applies to the server's own
+ *   directory if it has chunks.
  *
- * If no disks are configured, those in the record are used, or else the server's own directory. A disk that cannot be used is reported and does
- * not stop the server.
+ * If no disks are configured, those in the record are used, or else the server's own directory. A disk that cannot be used is reported and does not
+ * stop the server.
  */
 export interface FoundDisk {
   id: string;
@@ -84,7 +81,7 @@ async function namesOf(dataDir: string, disks: readonly string[] | undefined, re
   return [...new Set(named)];
 }
 
-/** The same directory under two names is one disk. */
+/** Resolves symbolic links, so that one directory under two names counts as one disk. */
 function canonical(path: string): Promise<string> {
   return realpath(path).catch(() => resolve(path));
 }
@@ -117,7 +114,7 @@ async function beginDisk(path: string, state: 'healthy' | 'retiring', owner: { n
   }
 }
 
-/** Missing disks stay in the record, so that their path is not used for a new disk. */
+/** Updates the record of known disks. Missing disks stay in it, so that their path is not used for a new disk. */
 async function remember(dataDir: string, before: DiskRecord, found: readonly FoundDisk[]): Promise<void> {
   const known = found.filter(({ id, path, state }) => state !== 'refused' && id !== path).map(({ id, path }) => ({ id, path }));
   const lost = before.filter((disk) => !found.some(({ id }) => id === disk.id));

@@ -4,13 +4,13 @@ import { z } from 'zod';
 import { newId } from '../../../base/ids.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 
-/** The identity of a disk, in `disk.json` at its root. So it is recognised when it is mounted at another path, and refused by another node. */
+/** The identity of a disk, stored in `disk.json` at its root. It lets a disk be recognised when mounted at another path, and refused by another node. */
 const identitySchema = z.object({ id: z.string().min(1), node: z.string(), cluster: z.string() });
 export type DiskIdentity = z.infer<typeof identitySchema>;
 
 export const IDENTITY_FILE = 'disk.json';
 
-/** Returns undefined if there is none. An unreadable one is an error: the disk may belong to another node. */
+/** Returns undefined if the disk has no identity file. An unreadable file is an error: the disk may belong to another node. */
 export async function readIdentity(path: string): Promise<DiskIdentity | undefined> {
   const text = await readFile(join(path, IDENTITY_FILE), 'utf8').catch(nothingIfMissing);
   return text === undefined ? undefined : identitySchema.parse(JSON.parse(text));
@@ -39,8 +39,8 @@ export async function readRecord(dataDir: string): Promise<DiskRecord> {
 }
 
 /**
- * Older versions stored absolute paths. After the directory was moved or copied, these point to the old place, but the disk is inside the new
- * one.
+ * Finds a disk inside the server's directory after that was moved or copied. Older versions stored absolute paths, which still point to the old
+ * location.
  */
 async function movedAlong(own: string, id: string, path: string): Promise<string | undefined> {
   if (!isAbsolute(path) || isInside(own, path)) return undefined;

@@ -2,8 +2,8 @@ import { ChunkFile } from '../chunk-file.ts';
 import { type ChunkDisk, removeQuietly } from './chunk-disk.ts';
 
 /**
- * Handles a chunk that is on several disks, because a disk that had failed is back and has an outdated file. Any two files of a chunk start with
- * the same bytes. So a sealed one, and among equals the longest one, has everything that the others have. It is verified, then the others are
+ * Chooses among several files of one chunk, which exist when a failed disk comes back with an outdated file. Any two files of a chunk start with the
+ * same bytes. So a sealed file, and among equals the longest, has everything that the others have. That file is verified, then the others are
  * deleted.
  */
 export async function keepBest(chunk: string, disks: readonly ChunkDisk[]): Promise<ChunkDisk> {
@@ -16,7 +16,7 @@ export async function keepBest(chunk: string, disks: readonly ChunkDisk[]): Prom
       disk.heard(error);
     }
   }
-  // None can be opened. Opening the first one reports why.
+  // No file can be opened. The caller gets the error when it opens the first one.
   if (copies.length === 0) return disks[0]!;
   copies.sort((a, b) => Number(b.file.sealed) - Number(a.file.sealed) || b.file.length - a.file.length);
   const best = copies[0]!;

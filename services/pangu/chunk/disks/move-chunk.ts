@@ -33,10 +33,10 @@ export type MoveOutcome = 'moved' | 'notNow' | 'tooLarge';
 /**
  * Moves one chunk to another disk of the same server. A crash is safe at any point:
  *
- *   1. copy to `moving/<chunk>`, verify and sync                       after a crash, settleMoves deletes this file
- *   2. link the same file as `chunks/<chunk>`, sync                    from here on both files are valid; settleMoves keeps the new one
- *   3. if the chunk is not in use, the next user opens the new file    otherwise the new link is deleted again
- *   4. delete the old file, sync; then the name in `moving`, sync      so no old name can reappear after the chunk has moved on
+ * 1. Copy to `moving/<chunk>`, verify and sync. After a crash, `recoverMoves` deletes this file.
+ * 2. Hard-link it as `chunks/<chunk>` and sync. From here on both files are valid; `recoverMoves` keeps the new one.
+ * 3. If the chunk is not in use, switch to the new file. Otherwise delete the new link again.
+ * 4. Delete the old file, then the name in `moving`, each with a sync, so that no old name can reappear after a later move.
  *
  * Only sealed chunks are moved, so there are no writes meanwhile. Running reads continue with the old file.
  */
@@ -50,7 +50,7 @@ export async function moveChunk(
     if (from === to) return 'notNow';
     if (length > options.bytesMax) return 'tooLarge';
     try {
-      // A leftover name in `moving` may be a second name of a chunk that is in use: delete it instead of writing to it.
+      // A leftover file in `moving` may be a hard link to a chunk that is in use: delete it instead of writing to it.
       await removeAside(to, chunk);
       await copyAside(chunk, from, to, length, options.pace);
       await link(to.pathAside(chunk), to.pathOf(chunk)).catch((error) => {

@@ -4,12 +4,12 @@ import { faultPoint } from '../../../base/fault-points.ts';
 import { DirectorySync } from '../directory-sync.ts';
 
 /**
- * Quarantine for chunk files that are in no row of the tables: `<directory>/quarantine/<yyyy-mm-dd>/<chunk>`, with the day (UTC) on which they
- * were moved.
+ * Quarantine for chunk files that have no row in the database: `<directory>/quarantine/<yyyy-mm-dd>/<chunk>`, by the day (UTC) on which they were
+ * moved.
  *
- * Such a file may be useless. Or the tables come from an old backup, and newer ones are restored next week. So the file is moved, which costs
- * nothing, and deleted only after more time than the age of the oldest backup, or when its space is needed. A request for a quarantined chunk
- * restores it.
+ * Such a file may be garbage, or the database may come from an old backup and a newer one may be restored next week. So the file is only moved, which
+ * costs nothing. It is deleted after a period longer than the age of the oldest backup, or when its space is needed. A request for a quarantined
+ * chunk restores it.
  */
 const DAY = /^\d{4}-\d{2}-\d{2}$/;
 const DAY_MS = 24 * 3600_000;
@@ -83,7 +83,7 @@ export class Quarantine {
     return false;
   }
 
-  /** Returns undefined if it is not in quarantine. */
+  /** Returns undefined if the chunk is not in quarantine. */
   async find(chunk: string): Promise<Quarantined | undefined> {
     for (const day of [...this.#days].reverse()) {
       const isThere = await access(this.pathOf({ chunk, day })).then(() => true, nothingThere);

@@ -2,7 +2,7 @@ import type { ChunkStore } from '../chunk-store.ts';
 import type { RandomStore } from '../random/random-store.ts';
 import type { Quarantine } from './quarantine.ts';
 
-/** The quarantines of a chunk server that are not empty, with the directory whose disk they use. */
+/** The non-empty quarantines of a chunk server, each with a directory on its disk. */
 export function quarantinesOf(store: ChunkStore, random: RandomStore): { directory: string; quarantine: Quarantine }[] {
   const all = [
     ...store.disks.usable.map(({ path, quarantine }) => ({ directory: path, quarantine })),

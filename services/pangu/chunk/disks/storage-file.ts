@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { type StorageMark, storageMarkSchema } from '../../core/storage-mark.ts';
 
-/** Next to `disk.json`: the storage to which the disk belongs, and its last known state (core/storage-mark.ts). */
+/** File next to `disk.json` that holds the disk's storage mark: which storage it belongs to, and the last generation seen (core/storage-mark.ts). */
 export const STORAGE_FILE = 'storage.json';
 
 /** Returns undefined if the file does not exist. Fails if it cannot be read. */

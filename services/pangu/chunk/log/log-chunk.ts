@@ -5,8 +5,8 @@ import { crc } from '../../crc.ts';
 import type { ChunkFile } from '../chunk-file.ts';
 
 /**
- * A log's chunk that is open on this server, as primary or as another replica. It can only grow in the process that created it. After a restart
- * it is unknown which of the last records were acknowledged, so the chunk is sealed, and writers continue in a new one.
+ * A log's chunk that is open on this server, as primary or as secondary. It can only grow in the process that created it. After a restart it is
+ * unknown which of the last records were acknowledged, so the chunk is sealed, and writers continue in a new one.
  */
 export class LogChunk {
   readonly file: ChunkFile;
@@ -26,7 +26,7 @@ export class LogChunk {
     return this.file.length;
   }
 
-  /** The last started call of each writer. A refused call can only be the last one in the chunk. */
+  /** Sequence number and offset of each writer's last started call. A refused call can only be the last one in the chunk. */
   get marks(): ReadonlyMap<string, { sequence: number; offset: number }> {
     return this.#marks;
   }

@@ -9,7 +9,10 @@ import type { LogChunk } from './log-chunk.ts';
 /** A replica that does not answer for this long has failed. All writers of the log wait for it meanwhile. */
 const BATCH_TIMEOUT_MS = 3_000;
 
-/** A master is told the acknowledged length this long after it has grown. It then recognises a replica whose disk was put back to a snapshot. */
+/**
+ * Delay before a new acknowledged length is reported to a master. The report lets the master detect a replica whose disk was rolled back to a
+ * snapshot.
+ */
 const REPORT_MS = 500;
 
 interface Call {
@@ -38,8 +41,8 @@ export class LogPrimary {
   #reportTimer: NodeJS.Timeout | undefined;
 
   /**
-   * `confirm`: asks a master whether the log may continue in this chunk, and reports its length. `lengthMax`: where a quota ends the chunk before
-   * it is full.
+   * `confirm`: asks a master whether the log may continue in this chunk, and reports its length. `lengthMax`: the length allowed by a quota, if less
+   * than the capacity.
    */
   constructor(
     chunk: LogChunk,
@@ -135,7 +138,7 @@ export class LogPrimary {
   #reportSoon(): void {
     this.#reportTimer ??= setTimeout(async () => {
       const length = this.#acknowledgedLength;
-      // A report that fails is not repeated: the next batch makes another, and the replicas still tell the length.
+      // A failed report is not retried: the next batch sends another, and the length can still be read from the replicas.
       await this.#confirm(length).catch(() => {});
       this.#reportTimer = undefined;
       if (this.#acknowledgedLength > length) this.#reportSoon();

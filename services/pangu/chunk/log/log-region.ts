@@ -3,7 +3,10 @@ import { decodeFrames, type LogFrame } from '../../core/log-frame.ts';
 import { crc } from '../../crc.ts';
 import type { DiskCalls } from '../disk.ts';
 
-/** The part of a chunk file that describes the records of a log. It is after the space for data (core/log-frame.ts) and is empty for most chunks. */
+/**
+ * The part of a chunk file that holds the frames that describe a log's records. It follows the data area (core/log-frame.ts) and is empty for most
+ * chunks.
+ */
 export class LogRegion {
   readonly #disk: DiskCalls;
   readonly #fd: number;

@@ -13,7 +13,7 @@ interface Open {
   readonly release: () => void;
 }
 
-/** Records of a log, as in the contract. */
+/** Information on a log's chunk for the reply to `seal` (see chunk-contract.ts). */
 export interface LogRecords {
   readonly marks: LogMark[];
   readonly settledLength: number;
@@ -65,7 +65,7 @@ export class Logs {
     return (await this.#open.get(chunk)?.catch(() => undefined))?.primary?.acknowledgedLength;
   }
 
-  /** The records in a chunk; undefined if it does not belong to a log. */
+  /** The writers' marks and the settled length of a chunk; undefined if it does not belong to a log. */
   async recordsOf(file: ChunkFile): Promise<LogRecords | undefined> {
     const open = await this.#open.get(file.chunk)?.catch(() => undefined);
     if (open?.chunk.file === file) {
@@ -74,7 +74,7 @@ export class Logs {
     }
     if (!(await file.log.isThere())) return undefined;
     const frames = await file.log.read();
-    // Bytes that were cut off before the seal also existed once.
+    // Frames beyond the file's length mean that this replica once had more bytes.
     const certain = file.memory !== 'cut' && !file.log.tellsOfMore(frames, file.length);
     return { marks: marksOf(frames, file.length), settledLength: frames.at(-1)?.offset ?? 0, certain };
   }

@@ -3,6 +3,7 @@ import { ChunkError } from '../../chunk-contract.ts';
 import { crc } from '../../crc.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
+/** Handles a writer's append to a log on the chunk's primary, which batches it and sends it to the secondaries (`appendBatch`). */
 export async function appendRecords(
   context: ChunkServerContext,
   request: Request<'appendRecords'>,

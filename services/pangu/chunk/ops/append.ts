@@ -5,9 +5,13 @@ import { ChunkError } from '../../chunk-contract.ts';
 import type { ChunkFile } from '../chunk-file.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** Each server in the chain has a shorter timeout than the one before it, so that the neighbour of a server that does not answer reports it. */
+/**
+ * Fraction of the remaining timeout that is passed down the chain. Each server thus times out before its predecessor, so the direct neighbour of an
+ * unresponsive server reports it.
+ */
 const REMAINING_SHARE = 0.8;
 
+/** Chain replication: writes the bytes locally and forwards them to the next server at the same time. */
 export async function append(context: ChunkServerContext, request: Request<'append'>, call: CallContext): Promise<{ length: number }> {
   const { chunk, capacityBytes, offset, crcs, finish, durable } = request;
   // Read this before any wait, so that a chunk cannot be reported missing here and then be created.
@@ -23,7 +27,7 @@ export async function append(context: ChunkServerContext, request: Request<'appe
   context.store.traffic.writtenBytes += call.attachment.length;
   if (forwarded.status === 'rejected') throw brokenChain(forwarded.reason, request.next[0]!.node);
   const length = offset + call.attachment.length;
-  // The bytes are written and the next server has received them: nobody needs the buffer any more.
+  // The bytes are written and the next server has received them, so the buffer can be reused.
   recycleAttachment(call.attachment);
   return { length };
 }

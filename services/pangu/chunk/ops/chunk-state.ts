@@ -1,7 +1,7 @@
 import type { ChunkServerContext, Request } from '../context.ts';
 
 export async function chunkState(context: ChunkServerContext, request: Request<'chunkState'>) {
-  // Without a primary, each server only knows its own length. A caller that asks all of them knows what all have.
+  // Without a primary, each server only knows its own length. The caller must ask all replicas to learn the acknowledged length.
   const acknowledged = await context.logs.acknowledgedLength(request.chunk);
   return context.store.use(request.chunk, async (file) => {
     const { length, sealed } = file;

@@ -14,7 +14,7 @@ export async function deleteChunks(context: ChunkServerContext, request: Request
   return {};
 }
 
-/** A chunk that an outdated database lists as garbage may be the last replica by now. Errors: WrongStorage. */
+/** Refuses a deletion from an outdated or foreign database: a chunk that it lists as garbage may be the last replica by now. Errors: WrongStorage. */
 function assertSame(path: string, disk: Storage, database: Storage | undefined): void {
   // The disk may have received the next generation while this call was running.
   if (database?.id === disk.id && database.generation >= disk.generation - 1) return;

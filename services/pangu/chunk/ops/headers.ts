@@ -13,7 +13,7 @@ import type { ChunkServerContext, Request } from '../context.ts';
 import type { ChunkDisk } from '../disks/chunk-disk.ts';
 import { LogRegion } from '../log/log-region.ts';
 
-/** The number of threads that Node has for file operations: other reads and writes wait for at most this many. */
+/** The size of Node's thread pool for file operations. Other reads and writes queue behind at most this many header reads. */
 const AT_ONCE = 4;
 
 export async function headers(
@@ -46,7 +46,7 @@ export async function headers(
   return { headers: found, unreadable };
 }
 
-/** Reads the header of a chunk's file, in its normal place or in quarantine. Returns undefined if there is none. Errors: BadChecksum, DiskFailed. */
+/** Reads the header of a chunk's file, from `chunks/` or from quarantine. Returns undefined if there is no file. Errors: BadChecksum, DiskFailed. */
 async function readHeader(store: ChunkStore, chunk: string): Promise<ChunkHeader | undefined> {
   for (const disk of store.disks.usable) {
     const header = await readFrom(disk, disk.pathOf(chunk), chunk);

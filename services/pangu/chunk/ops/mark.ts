@@ -3,7 +3,7 @@ import type { StorageMark } from '../../core/storage-mark.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 import type { ChunkDisk } from '../disks/chunk-disk.ts';
 
-/** Enough to decide whether the tables know a disk's chunks. */
+/** Number of chunk ids returned for an unmarked disk: enough to decide whether the database knows its chunks. */
 const SAMPLE = 1_000;
 
 export async function mark(context: ChunkServerContext, request: Request<'mark'>) {

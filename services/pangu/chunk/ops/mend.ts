@@ -8,8 +8,8 @@ import type { ChunkServerContext, Request } from '../context.ts';
 const READ_TIMEOUT_MS = 10_000;
 
 /**
- * If no replica is completely valid, each may still have blocks that others lack. Every damaged block here is replaced by a valid one of another
- * replica.
+ * Replaces each damaged block of this replica with a valid copy from another replica. This helps when no replica is completely valid, because each
+ * may still have blocks that the others lack.
  */
 export async function mend(context: ChunkServerContext, request: Request<'mend'>): Promise<{ mendedBlocks: number }> {
   return context.store.useAnew(request.chunk, async (file) => {

@@ -14,7 +14,7 @@ import { putRandom } from './put-random.ts';
 
 export interface PutChunksOptions {
   cluster: string;
-  /** The nodes of this machine with the same `dataDir` and `disks` as their chunk servers. These must not be running. */
+  /** The nodes on this host, each with the `dataDir` and `disks` of its chunk server. The servers must not be running. */
   nodes: readonly Omit<DisksOf, 'cluster'>[];
   store: ObjectStore;
   chunks: AsyncIterable<ChunkToPut> | Iterable<ChunkToPut>;
