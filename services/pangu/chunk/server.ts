@@ -74,7 +74,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
     const announced = await spaceAttributes({ store, random });
     const registered: Attributes = { ...announced, machine, draining: draining.on };
     let attributes = registered;
-    let announceAll = async (): Promise<void> => {}; // nobody knows this server yet
+    let announceAll = async (): Promise<void> => {}; // no-op until this server has registered
     const chunkServerAt = chunkServersAt(kuafu);
     const masters = mastersOf(cluster, kuafu);
     const context: ChunkServerContext = {
@@ -151,7 +151,10 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
   });
 }
 
-/** Makes handlers of operations. `needs`: what callers need a ticket for. Peers call the others. */
+/**
+ * Wraps an operation as an RPC handler that checks the node and the ticket. `needs`: the permission that the ticket must grant; absent for methods
+ * that only peers call.
+ */
 const handlerFor =
   (context: ChunkServerContext) =>
   <Request extends { node: string; chunk?: string; ticket?: string }, Reply>(
@@ -160,7 +163,7 @@ const handlerFor =
   ) =>
   async (request: Request, call: CallContext): Promise<Reply> => {
     checkNode(context, request);
-    // Wait only if there is something to wait for: records of one writer must reach the log in their order.
+    // Await only if there is a promise: an extra tick could reorder the records of one log writer.
     const checking = needs && context.permission?.check(call.caller, needs, request.chunk!, request.ticket);
     if (checking) await checking;
     return operation(context, request, call);

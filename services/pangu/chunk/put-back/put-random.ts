@@ -32,7 +32,7 @@ export async function putRandom(nodes: readonly NodeStores[], stored: StoredChun
   return lacking.length > 0;
 }
 
-/** Nodes that do not have exactly this chunk. */
+/** Returns the nodes that do not have an identical copy of this chunk. */
 async function withoutIt(
   nodes: readonly NodeStores[],
   { chunk, length, capacityBytes }: StoredChunk,

@@ -5,7 +5,7 @@ import { inParallel } from '../../../base/in-parallel.ts';
 const AT_ONCE = 4;
 const SECTOR_BYTES = 512;
 
-/** Disk space used by the files of a directory. The files may be sparse. A file with several links counts a part for each. */
+/** Disk space used by the files of a directory, which may be sparse. The size of a file with several hard links is divided among them. */
 export async function diskBytesOf(directory: string): Promise<number> {
   const names = await readdir(directory).catch(() => []);
   let bytes = 0;

@@ -5,8 +5,9 @@ import { closeFile, fileBytes, openFile, pread } from '../disk.ts';
 import type { Expected } from './random-chunk.ts';
 
 /**
- * A quick check of a random chunk's file: its size, and the states of its two regions without their tables. True: the file is in order. False: only the tables can
- * tell, because blocks of zeros are not written and the file may rightly end before them. Errors: NoChunk, DiskFailed.
+ * A quick check of a random chunk's file: its size, and the state headers of its two regions, without their checksum tables. True means that the file
+ * is valid. False is inconclusive: blocks of zeros are not written, so a valid file may be shorter, which only the tables show. Errors: NoChunk,
+ * DiskFailed.
  */
 export async function hasSoundFile(path: string, chunk: string, capacityBytes: number, expected: Partial<Expected>): Promise<boolean> {
   const fd = await openFile(path, constants.O_RDONLY);

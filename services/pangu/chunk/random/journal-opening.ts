@@ -35,7 +35,7 @@ export class JournalOpening {
     return this.#journal ? this.#journal.then(({ usedBytes }) => usedBytes).catch(() => 0) : 0;
   }
 
-  /** Errors: NoChunk (there is no journal, and therefore no chunk), or why it could not be opened. */
+  /** Errors: NoChunk (there is no journal, and therefore no chunk), or the error from opening the journal. */
   get(): Promise<Journal> {
     if (this.#journal) return this.begin();
     return Promise.reject(new ChunkError('NoChunk', 'there are no chunks of random files on this server'));

@@ -17,7 +17,7 @@ import {
 import { crc } from '../../crc.ts';
 import { closeFile, fdatasync, openFile, pread, pwrite } from '../disk.ts';
 
-/** A segment grows in steps of this size. Once it has its full length, a sync has no length to update. */
+/** A segment is preallocated in steps of this size. Once it has its full length, a sync need not update the file size. */
 const GROW_BYTES = 1024 * 1024;
 
 /** A record that is being written. Its blocks may be read once it is `done`: written, and synced if the writer requested it. */
@@ -37,16 +37,16 @@ interface Waiting extends Commit {
 export interface JournalOptions {
   /** @default SEGMENT_BYTES_DEFAULT */
   segmentBytes?: number;
-  /** Called when this generation is complete and no record is being added: its blocks can now be written to their chunk files. */
+  /** Called on rotation, when this generation is complete and no record is being added: its blocks can now be checkpointed to their chunk files. */
   onTurn: () => void;
-  /** Resolves when all blocks of the generation at `onTurn` are on disk in their chunk files. */
+  /** Resolves when all blocks of the generation at the last `onRotate` are on disk in their chunk files. */
   settled: () => Promise<void>;
 }
 
 /**
- * The records of one server in the order in which they were added, synced in groups: records that arrive during a sync share the next one (see
- * core/random-journal.ts for the format). A writer first waits for space and adds its record in the same tick in which it gets it. So its change
- * in memory and the record belong to the same generation.
+ * The write-ahead journal of one server's random chunks, with group commit: records that arrive during a sync share the next one (see
+ * core/random-journal.ts for the format). It rotates between two segment files; each use of a segment is a generation. A writer first waits for space
+ * and adds its record in the same tick in which it gets it. So its change in memory and the record belong to the same generation.
  */
 export class Journal {
   readonly #path: string;
@@ -80,22 +80,25 @@ export class Journal {
     return journal;
   }
 
-  /** True if there were records. Their blocks must be in the chunk files before `begin`. */
+  /** True if the journal existed before. The replayed blocks must be in the chunk files before `begin`. */
   get hasPast(): boolean {
     return this.#generation > 0;
   }
 
-  /** Call it when all replayed blocks are in the chunk files. */
+  /** Starts accepting records. Call it when all replayed blocks are in the chunk files. */
   async begin(): Promise<void> {
     await this.#startSegment();
   }
 
-  /** How much a restart would have to read now. */
+  /** Bytes that a restart would have to replay now. */
   get usedBytes(): number {
     return this.#position;
   }
 
-  /** Returns undefined if there is space for a record of this size in this tick. Otherwise wait, then ask again. Errors: NoSpace, DiskFailed. */
+  /**
+   * Returns undefined if a record of this size fits in this tick. Otherwise returns a promise: await it, then call again. Errors: NoSpace,
+   * DiskFailed.
+   */
   room(bytes: number): Promise<void> | undefined {
     if (this.#failure) return Promise.reject(this.#failure);
     if (this.#turning) return this.#turning;
@@ -104,10 +107,10 @@ export class Journal {
     return end > this.#grownBytes[this.#generation % 2]! ? this.#grow(end) : undefined;
   }
 
-  /** Adds a record. Call this only in a tick in which `room` returned undefined. */
+  /** Adds a record. Call this only in a tick in which `waitForSpace` returned undefined. */
   add(record: JournalRecord, durable: boolean): Commit {
     const bytes = recordBytes(record.chunk, record.blocks.length);
-    assertInvariant(!this.#turning && this.#position + bytes <= this.#options.segmentBytes, 'a record has room');
+    assertInvariant(!this.#turning && this.#position + bytes <= this.#options.segmentBytes, 'the record fits in the segment');
     let resolve!: () => void;
     let reject!: (error: unknown) => void;
     const promise = new Promise<void>((res, rej) => {
@@ -176,7 +179,7 @@ export class Journal {
     } catch (error) {
       this.#failure ??= error as ChunkError;
     } finally {
-      // Records that arrived at the very end would otherwise be forgotten.
+      // Start again for records that arrived as this run ended, which would otherwise never be written.
       this.#running = this.#queue.length > 0 && !this.#failure ? this.#run() : undefined;
       if (this.#failure) for (const each of this.#queue.splice(0)) each.reject(this.#failure);
     }

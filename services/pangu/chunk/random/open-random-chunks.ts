@@ -20,10 +20,10 @@ export class OpenRandomChunks {
   readonly #opening = new Map<string, Promise<RandomChunk>>();
   /** Chunks from `#opening` whose promise has resolved. */
   readonly #open = new Map<string, RandomChunk>();
-  /** During journal replay: the checkpoint before the first record of each chunk. */
+  /** During journal replay: for each chunk, the sequence number of the checkpoint before its first record. */
   readonly #bases = new Map<string, number>();
 
-  /** Quarantine for chunks that are in no row; undefined until it is opened. */
+  /** Quarantine for chunks that have no row in the database; undefined until it is opened. */
   quarantine: Quarantine | undefined;
 
   /** `path`: the directory with `chunks/` and `quarantine/`. */
@@ -102,7 +102,7 @@ export class OpenRandomChunks {
     if (this.#open.size > OPEN_MAX) this.#putAwayOldest();
   }
 
-  /** `base`: the checkpoint named in a journal record. */
+  /** Opens a chunk, or returns it if it is open. `base`: the checkpoint named in a journal record. */
   async load(chunk: string, base?: number): Promise<RandomChunk> {
     if (base !== undefined && !this.#bases.has(chunk)) this.#bases.set(chunk, base);
     const known = this.#opening.get(chunk);

@@ -12,9 +12,9 @@ import { pull } from './pull.ts';
 
 type Handlers = Pick<ServiceHandlers<ChunkServerContract>, keyof typeof randomChunkMethods>;
 
-/** Data in the kernel's memory survives the end of this process, but not a reboot. */
+/** Sent with replies, so that writers detect a reboot: unsynced data survives the end of this process, but not a reboot. */
 const BOOT = bootOf();
-/** A write that waits for the copy of a shared chunk is answered long before its writer would give up this server. */
+/** How long a write waits for the copy-on-write of a shared chunk: far less than the time after which its writer gives up on this server. */
 const COPY_WAIT_MS = 1_000;
 
 /** The methods of random-chunk-contract.ts: each checks the caller's permission and then calls the store. */
@@ -79,7 +79,7 @@ export function randomHandlers(context: ChunkServerContext): Handlers {
   };
 }
 
-/** The boot id of the machine. Where there is none, an id of this process, which changes more often than necessary. */
+/** The host's boot id. Falls back to an id of this process, which changes more often than necessary. */
 function bootOf(): string {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();

@@ -18,7 +18,7 @@ import type { Commit } from './journal.ts';
 import { readChunkFile } from './read-chunk-file.ts';
 import type { SharedFiles, StoredChunk } from './shared-files.ts';
 
-/** A block that is not in the chunk file yet. Without bytes: all zeros. */
+/** A block in memory that is not in the chunk file yet. Without `bytes` it is all zeros. */
 export interface HeldBlock {
   bytes: Uint8Array | undefined;
   sum: number;
@@ -29,10 +29,10 @@ export interface HeldBlock {
 const ZERO_BLOCK = new Uint8Array(RANDOM_BLOCK_BYTES);
 /** Maximum number of blocks in one write to the chunk's file. */
 const RUN_BLOCKS_MAX = 256;
-/** How often a read is repeated if a checkpoint completes during it. */
+/** Maximum number of attempts of a read that races with checkpoints. */
 const READ_LOOKS = 3;
 
-/** What a request expects of a replica. */
+/** The version and minimum stamp (write counter) that a request expects of a replica. */
 export interface Expected {
   version: number;
   stampMin?: number | undefined;
@@ -44,14 +44,14 @@ interface Sinking {
 }
 
 /**
- * One chunk that can be written at any offset. The content of each block is the newest of these:
+ * One chunk that can be written at any offset. The content of each block is the first of these that has it:
  *
- *   fresh     written in the journal's current generation
- *   sinking   written in the previous generation, and being copied to the chunk's file
- *   table     in the file, with this checksum; a checksum of 0 means all zeros, and the block is not read
+ * - `#fresh`: in memory, written in the journal's current generation.
+ * - `#checkpoint`: in memory, written in the previous generation, and being copied to the chunk's file.
+ * - `#table`: in the file, with this checksum. A checksum of 0 means all zeros, and the block is not read.
  *
- * A change and its journal record are made in the same tick (random-store.ts), so no partial change is ever visible.
- * While a chunk shares its file with others, only its version, stamp and end can change. Call `unshare` before a block is changed.
+ * A change and its journal record are made in the same tick (random-store.ts), so no partial change is ever visible. While a chunk shares its file
+ * with clones, only its version, stamp and end can change. Call `unshare` before a block is changed.
  */
 export class RandomChunk {
   readonly id: string;
@@ -60,7 +60,7 @@ export class RandomChunk {
   stamp: number;
   end: number;
   deleted = false;
-  /** Running operations. Only a chunk without any can be closed. */
+  /** Number of running operations. The chunk can be closed only at 0. */
   users = 0;
   #sequence: number;
   #table: Uint32Array;
@@ -74,7 +74,7 @@ export class RandomChunk {
   #fd: number | undefined;
   /** Set before sharing starts, and cleared after it has ended. So after a failure it may be set for an ordinary file. */
   #isShared = false;
-  /** The last of the changes of the file, which run one at a time, and how many have not ended. */
+  /** Changes of the file run one at a time: the tail of their queue, and the number that have not finished. */
   #lastChange: Promise<unknown> = Promise.resolve();
   #changes = 0;
   readonly #reads = new Set<Promise<unknown>>();
@@ -131,7 +131,10 @@ export class RandomChunk {
     });
   }
 
-  /** Runs a check of the file. Skips it if the file does not exist yet or a checkpoint is being written: then the journal has what the file lacks. */
+  /**
+   * Runs a check of the file. Skips it if the file does not exist yet or a checkpoint is being written, because the journal then has the missing
+   * data.
+   */
   async #whileSettled(check: () => Promise<void>): Promise<void> {
     const sunk = this.#sunk;
     const isUnsettled = (): boolean =>
@@ -144,7 +147,7 @@ export class RandomChunk {
     }
   }
 
-  /** The checkpoint before the current changes. */
+  /** Sequence number of the checkpoint that precedes the current changes. */
   get base(): number {
     return this.#sinking?.state.sequence ?? this.#sequence;
   }
@@ -157,7 +160,7 @@ export class RandomChunk {
     return this.#isShared;
   }
 
-  /** Nothing is only in memory. */
+  /** Whether all changes are in the chunk's file. */
   get isClean(): boolean {
     return this.#fresh.size === 0 && !this.#sinking && !this.#changed;
   }
@@ -172,7 +175,7 @@ export class RandomChunk {
     this.assertComplete(stampMin);
   }
 
-  /** A replica without a stamp has only its version to tell. Errors: StaleVersion. */
+  /** Checks that this replica has all confirmed writes. A replica without a stamp passes; only its version can be checked. Errors: StaleVersion. */
   assertComplete(stampMin = 0): void {
     if (this.stamp > 0 && this.stamp < stampMin)
       throw new ChunkError('StaleVersion', `chunk ${this.id} lacks confirmed writes here: it has stamp ${this.stamp}, not ${stampMin}`, {
@@ -180,7 +183,7 @@ export class RandomChunk {
       });
   }
 
-  /** Returns a block that is in memory. */
+  /** Returns a block that is in memory or all zeros; undefined if it must be read from the file. */
   held(block: number): HeldBlock | undefined {
     return this.#fresh.get(block) ?? this.#sinking?.blocks.get(block) ?? (this.#table[block] === 0 ? HOLE : undefined);
   }
@@ -190,7 +193,7 @@ export class RandomChunk {
     this.#changed = true;
   }
 
-  /** Marks the version, the stamp or the end as changed. */
+  /** Updates the version, stamp or end in memory. */
   change(state: { version?: number; stamp?: number | undefined; end?: number }): void {
     this.stamp = state.stamp ?? this.stamp;
     this.version = state.version ?? this.version;
@@ -198,7 +201,7 @@ export class RandomChunk {
     this.#changed = true;
   }
 
-  /** Sets everything from this block on to zeros. */
+  /** Sets this block and all later ones to zeros. */
   forgetFrom(block: number): void {
     for (let at = block; at < this.#table.length; at++) if (this.held(at) !== HOLE) this.#fresh.set(at, HOLE);
     this.#changed = true;
@@ -216,7 +219,7 @@ export class RandomChunk {
     return (crc(tableBytes(this.sums())) ^ this.end) >>> 0;
   }
 
-  /** Returns the current content of a block, including changes that are not committed yet, to write a part of it. */
+  /** Returns the current content of a block, including uncommitted changes, for a read-modify-write. */
   async block(block: number): Promise<Uint8Array> {
     const held = this.held(block);
     if (held) return held.bytes ?? ZERO_BLOCK;
@@ -271,7 +274,7 @@ export class RandomChunk {
     return bytes;
   }
 
-  /** Starts a checkpoint of everything in memory; `sink` writes it. */
+  /** Freezes everything in memory as the next checkpoint; `flushCheckpoint` writes it. */
   turn(): void {
     if (this.isClean || this.#sinking) return;
     this.#sinking = { blocks: this.#fresh, state: this.#stateAt(this.#sequence + 1) };
@@ -279,7 +282,7 @@ export class RandomChunk {
     this.#changed = false;
   }
 
-  /** Can be repeated after a failure. `syncDirectory`: used if the file is new. */
+  /** Writes the frozen checkpoint to the chunk's file. Can be retried after a failure. `syncDirectory` is called if the file is new. */
   sink(syncDirectory: () => Promise<void>): Promise<void> {
     return this.#changeFile(async () => {
       const sinking = this.#sinking;
@@ -309,7 +312,7 @@ export class RandomChunk {
     });
   }
 
-  /** Gives the chunk a file of its own, if it has none. Errors: NoSpace, NoChunk, DiskFailed. */
+  /** Copy-on-write: gives a shared chunk a file of its own. Errors: NoSpace, NoChunk, DiskFailed. */
   unshare(): Promise<void> {
     return this.#changeFile(() => this.#unshare());
   }

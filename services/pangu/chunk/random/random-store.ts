@@ -22,7 +22,7 @@ export interface RandomStoreOptions {
   log?: Logger;
 }
 
-/** `stamp`: absent from clients without stamps, and from copies. */
+/** `stamp`, the write counter, is absent in requests from clients that do not use stamps, and in copies. */
 type Change = Expected & { stamp?: number | undefined; durable: boolean };
 
 /**
@@ -73,7 +73,7 @@ export class RandomStore {
     return store;
   }
 
-  /** Free space of the disk with all random chunks. Errors: DiskFailed. */
+  /** Free space on the disk that holds the random chunks. Errors: DiskFailed. */
   freeBytes = (): Promise<number> => this.#space.freeBytes();
 
   /** Whether there is such a chunk. This is also true for chunks whose state is unknown because the journal cannot be read. */
@@ -100,7 +100,7 @@ export class RandomStore {
     await commit.promise;
   }
 
-  /** Call it before `clone`. It empties the journal, so that the chunks' files are complete and a restart has nothing to write to them. */
+  /** Must be called before `clone`. Checkpoints the whole journal, so that the chunks' files are complete and a restart has nothing to write to them. */
   async prepareClones(chunks: readonly string[]): Promise<void> {
     for (const chunk of chunks) {
       // `clone` reports the errors of single chunks.
@@ -117,8 +117,8 @@ export class RandomStore {
   }
 
   /**
-   * A shared chunk is copied first. `copyWaitMs`: how long to wait for that; the copy continues afterwards.
-   * Errors: NoChunk, StaleVersion, BadRange, NoSpace, DiskFailed, BadChecksum (a block that is partly changed is damaged), Copying.
+   * Writes bytes at an offset. A shared chunk is copied first. `copyWaitMs`: how long to wait for that; the copy continues afterwards. Errors:
+   * NoChunk, StaleVersion, BadRange, NoSpace, DiskFailed, BadChecksum (a block that is partly changed is damaged), Copying.
    * @returns the chunk's stamp before this write
    */
   write(chunk: string, write: Change & { offset: number; bytes: Uint8Array; copyWaitMs?: number }): Promise<number> {
@@ -151,7 +151,7 @@ export class RandomStore {
     });
   }
 
-  /** Sets the chunk to zeros from `length` on. @returns the chunk's stamp before this */
+  /** Truncates the chunk: it reads as zeros from `length` on. @returns the chunk's stamp before the truncation */
   cut(chunk: string, cut: Change & { length: number }): Promise<number> {
     const { length } = cut;
     return this.#use(chunk, async (file) => {
@@ -173,7 +173,10 @@ export class RandomStore {
     });
   }
 
-  /** Never sets an older version. A replica without a stamp gets `stampMin`. Errors: NoChunk, StaleVersion (it has a newer version, or is stale). */
+  /**
+   * Raises the replica's version; never lowers it. A replica without a stamp gets `stampMin`. Errors: NoChunk, StaleVersion (it has a newer version,
+   * or is stale).
+   */
   setVersion(chunk: string, version: number, stampMin?: number): Promise<{ stamp: number; end: number; digest: number }> {
     return this.#use(chunk, async (file) => {
       file.assertCurrent({ version: Math.min(version, file.version), stampMin });
@@ -267,7 +270,7 @@ export class RandomStore {
     await this.#chunks.unlink(chunk);
   }
 
-  /** Moves a chunk that is in no row to quarantine. The next request for it restores it. @returns whether it existed */
+  /** Moves a chunk that has no row in the database to quarantine. The next request for it restores it. @returns whether it existed */
   async setAside(chunk: string, nowMs: number): Promise<boolean> {
     if (!(await this.has(chunk))) return false;
     await this.#settle(await this.#journal.get());
@@ -305,8 +308,8 @@ export class RandomStore {
   }
 
   /**
-   * Changes a range of blocks. The first and last one may be changed partly (`head`, `tail`). Their other bytes are taken in the tick of the
-   * change, because other operations may change or copy the block while it is being read.
+   * Changes a range of blocks. The first and last may be partial writes (`head`, `tail`). Their remaining bytes are taken in the same tick as the
+   * change, because other operations may change or checkpoint the block while it is being read.
    * @returns the chunk's stamp before the change
    */
   async #change(
@@ -339,7 +342,7 @@ export class RandomStore {
     });
   }
 
-  /** @returns the chunk's stamp before the change, when the journal has the change */
+  /** Journals a change with its stamp and waits for the commit. @returns the chunk's stamp before the change */
   async #recordStamped(journal: Journal, file: RandomChunk, { stamp = 0, durable }: Change, record: NewRecord): Promise<number> {
     const stampBefore = file.stamp;
     file.change({ stamp: Math.max(stampBefore, stamp) });
@@ -424,13 +427,13 @@ export class RandomStore {
     }
   }
 
-  /** Copies everything to the chunk files. Two turns leave no relevant record in either segment, so the next start replays nothing. */
+  /** Checkpoints everything to the chunk files. Two rotations leave no relevant record in either segment, so the next start replays nothing. */
   async #settle(journal: Journal): Promise<void> {
     for (let i = 0; i < 2; i++) await journal.turn();
     await this.#sinking.done;
   }
 
-  /** Starts copying blocks from memory to the chunk files. */
+  /** Starts a checkpoint of all dirty chunks. */
   #turn(): void {
     this.#sinking.begin(
       [...this.#chunks.all()].filter((file) => !file.isClean),

@@ -15,7 +15,7 @@ import {
 import { crc } from '../../crc.ts';
 import { closeFile, openFile, pread } from '../disk.ts';
 
-/** The most pages of the region, which a chunk of 1 GiB needs. */
+/** Maximum size of a region in pages, reached by a chunk of 1 GiB. */
 const MAX_REGION_PAGES = 1 + 256;
 
 interface Region {
@@ -30,9 +30,8 @@ export interface OpenedFile extends Region {
 }
 
 /**
- * Opens a chunk's file, and reads its state and checksums. If it is a stub, they come from the file at `linkPath`.
- * `base`: the journal has all changes since this checkpoint, so a newer region may have been damaged by a crash. Without it, both regions must be
- * valid.
+ * Opens a chunk's file, and reads its state and checksums. For a stub, the checksums and data come from the shared file at `linkPath`. `base`: the
+ * journal has all changes since this checkpoint, so a newer region may have been damaged by a crash. Without `base`, both regions must be valid.
  * Errors: NoChunk, BadChecksum, DiskFailed.
  */
 export async function readChunkFile(paths: { path: string; linkPath: string }, chunk: string, base?: number): Promise<OpenedFile> {
@@ -95,7 +94,7 @@ function readRegions(fd: number, capacityBytes: number): Promise<{ whole: Region
   );
 }
 
-/** The second region starts after the first one, whose length depends on the capacity. So this tries all possible positions. */
+/** Reads the capacity when the first region is damaged. The offset of the second region depends on the capacity, so this tries all possible offsets. */
 async function capacityInSecondRegion(fd: number): Promise<number | undefined> {
   const page = Buffer.alloc(STATE_BYTES);
   for (let pages = 2; pages <= MAX_REGION_PAGES; pages++) {

@@ -26,7 +26,9 @@ import type { SpareSpace } from './spare-space.ts';
 const COPY_BLOCKS = 256;
 const NEW_FILE = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
 
-/** A chunk whose blocks are all in its file. `isDeleted` is asked in the tick in which that file is replaced, so a deleted chunk stays deleted. */
+/**
+ * A chunk whose blocks are all in its file. `isDeleted` is checked in the same tick in which that file is replaced, so a deleted chunk stays deleted.
+ */
 export interface StoredChunk {
   state: RandomState;
   table: Uint32Array;
@@ -34,17 +36,17 @@ export interface StoredChunk {
 }
 
 /**
- * Lets chunks of one store share a chunk file. A shared chunk has two names:
+ * Lets cloned chunks of one store share a chunk file (copy-on-write). A shared chunk has two names:
  *
- *   chunks/<chunk>   a stub with its id and version (core/random-format.ts), which can change without a copy
- *   shared/<chunk>   a hard link to the file with the checksums and the data. The file system counts the links, and frees the file with the last
+ * - `chunks/<chunk>`: a stub with its id and version (core/random-format.ts), which can change without a copy.
+ * - `shared/<chunk>`: a hard link to the file with the checksums and the data. The file system frees the file with its last link.
  *
  * Invariants, also after a crash at any step:
  *
- *  1. A file that two chunks use has no name in `chunks/`. Checkpoints write only there, in every version of Feitian, so it never changes.
- *  2. A stub has its link: the link is on disk before the stub, and is removed after it. A link without a stub is garbage (`tidy`).
+ * 1. A file that two chunks use has no name in `chunks/`. Checkpoints write only there, in every version of Feitian, so it never changes.
+ * 2. A stub has its link: the link is on disk before the stub, and is removed after it. A link without a stub is garbage (`removeGarbage`).
  *
- * Each method first looks at what is on disk, so it can be repeated after a failure. Callers run one at a time for a chunk.
+ * Each method first checks what is on disk, so it can be retried after a failure. Callers must serialise the calls for one chunk.
  */
 export class SharedFiles {
   readonly #chunks: string;
@@ -71,7 +73,7 @@ export class SharedFiles {
     return (await this.#isStub(chunk)) ? this.linkPath(chunk) : this.chunkPath(chunk);
   }
 
-  /** Makes the chunk a shared one, or stores the new state of one that is. */
+  /** Turns the chunk into a shared chunk, or updates its stub if it already is one. */
   async writeStub(stored: StoredChunk): Promise<void> {
     const { chunk } = stored.state;
     if (!(await this.#isStub(chunk))) await this.#link(this.chunkPath(chunk), chunk);
@@ -104,7 +106,7 @@ export class SharedFiles {
     return onDisk(rm(this.linkPath(chunk), { force: true }));
   }
 
-  /** Removes temporary files and links without a stub. A crash leaves them, and so does an older version that deletes a chunk. Call it at the start. */
+  /** Removes temporary files and links without a stub. A crash leaves them, and so does an older version that deletes a chunk. Call it at startup. */
   async tidy(isQuarantined: (chunk: string) => Promise<boolean>): Promise<void> {
     const names = await readdir(this.#shared).catch(() => []);
     if (names.length > 0) await this.#chunksSync.sync();
@@ -150,7 +152,7 @@ export class SharedFiles {
     );
   }
 
-  /** Replaces the chunk's file in one step by the one that `make` has created and synced. */
+  /** Atomically replaces the chunk's file with the one that `make` has created and synced. */
   async #replace({ state, isDeleted }: StoredChunk, make: (path: string) => Promise<void>): Promise<void> {
     const temporary = join(this.#shared, `${newId()}.new`);
     try {
@@ -168,7 +170,7 @@ export class SharedFiles {
     await this.#chunksSync.sync();
   }
 
-  /** Leaves out blocks of zeros. Checksums are copied, not computed again, so a damaged block is still found. */
+  /** Copies the shared file, skipping blocks of zeros. Checksums are copied, not recomputed, so a damaged block is still detected. */
   #copy(stored: StoredChunk, path: string): Promise<void> {
     const { state, table } = stored;
     const ranges = differingRanges(new Uint32Array(table.length), table, COPY_BLOCKS);
@@ -189,7 +191,10 @@ export class SharedFiles {
     );
   }
 
-  /** Writes this chunk's state into both regions, one after the other, so that the stub finds its table in one of them after a crash. */
+  /**
+   * Reuses the shared file when this chunk is its last user. Writes the chunk's state into both regions, one after the other, so that after a crash
+   * the stub finds its table in one of them.
+   */
   async #takeOver(stored: StoredChunk, path: string): Promise<void> {
     const shared = this.linkPath(stored.state.chunk);
     await this.#sharedSync.sync(); // the links of other chunks must not come back after a power failure
@@ -205,7 +210,7 @@ export class SharedFiles {
   }
 }
 
-/** The region of the current checkpoint gets its number, and the other one the number before. */
+/** The region of the current checkpoint gets that checkpoint's sequence number; the other region gets the previous number. */
 function writeRegion(fd: number, { state, table }: StoredChunk, turn: number): Promise<void> {
   const sequence = state.sequence % 2 === turn ? state.sequence : state.sequence - 1;
   return pwrite(fd, [encodeRegion({ ...state, sequence }, table, crc)], regionOffset(state.capacityBytes, turn));

@@ -37,7 +37,7 @@ export class Sinking {
     this.#closed = true;
   }
 
-  /** Handles one chunk after the other, so that the journal's syncs get most of the disk's bandwidth. */
+  /** Checkpoints one chunk at a time, so that the journal's syncs get most of the disk's bandwidth. */
   async #sink(dirty: readonly RandomChunk[], chunks: OpenRandomChunks): Promise<void> {
     for (const file of dirty) {
       file.users++;

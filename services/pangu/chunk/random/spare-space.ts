@@ -3,7 +3,7 @@ import { mkdir, statfs } from 'node:fs/promises';
 import { ChunkError } from '../../chunk-contract.ts';
 import { diskError } from '../disk.ts';
 
-/** Two segments of the journal cannot fill faster than this. */
+/** How long a measurement of free space is cached. Two journal segments cannot fill up in less time. */
 const LOOK_MS = 1_000;
 
 /** Reserves disk space for acknowledged writes that are not in the chunk files yet. */
@@ -38,7 +38,7 @@ export class SpareSpace {
       );
   }
 
-  /** Runs `work`, which writes this many bytes, if they fit beside the spare space and other such work. Errors: NoSpace. */
+  /** Runs `work`, which writes `bytes` bytes, if they fit in addition to the spare space and to other running reservations. Errors: NoSpace. */
   async reserving(bytes: number, work: () => Promise<void>): Promise<void> {
     this.#reservedBytes += bytes;
     try {
