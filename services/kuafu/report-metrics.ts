@@ -3,7 +3,7 @@ import { SECONDS } from '../base/seconds.ts';
 import { type CallMeter, meters, totals } from './meter.ts';
 import { KUAFU_METRICS } from './metrics.ts';
 
-/** Released, so users' own dashboards and alerts may query it. */
+/** A metric that is always zero. It is kept because it was released, and users' dashboards and alerts may query it. */
 const ALWAYS_ZERO = {
   hedges: {
     kind: 'counter',

@@ -2,9 +2,9 @@ import type { Role } from '../roles/contract.ts';
 
 export const kuafuProxyRole = {
   name: 'kuafu-proxy',
-  about: 'one connection for all calls of a machine, for large clusters',
+  about: 'one connection for all calls of a host, for large clusters',
   needs: { nuwa: true, node: true },
-  // Other processes call through it until they stop.
+  // Stops late, with the coordination roles, because other processes call through the proxy until they stop.
   stops: 'coordination',
   isOptional: true,
   guards: 'kuafu',

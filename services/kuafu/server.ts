@@ -26,8 +26,8 @@ export function implement<S extends ServiceContract>(contract: S, handlers: Serv
 }
 
 /**
- * Wraps the handlers of a service whose calls can all be repeated. If its dependency `what` is not available, it does not matter whether the call
- * ran, and `notRun` lets callers retry until their deadline.
+ * Wraps the handlers of a service whose calls are all idempotent, and reports an outage of its dependency `what` as `Unavailable`. It does not matter
+ * whether such a call ran, so `notRun` is set to let callers retry until their deadline.
  */
 export function unavailableWhile(isAway: (error: unknown) => boolean, what: string) {
   return <Request, Reply>(handle: (request: Request) => Promise<Reply>) =>
@@ -43,7 +43,7 @@ export function unavailableWhile(isAway: (error: unknown) => boolean, what: stri
 
 /** Above these limits, a server refuses calls with `Overloaded` instead of queueing them, because the caller can use the time better. */
 export interface ServerLimits {
-  /** So that one peer cannot use the whole server. @default 2_048 */
+  /** Concurrent calls per connection, so that one peer cannot use the whole server. @default 2_048 */
   callsPerConnectionMax?: number;
   /** @default 8_192 */
   callsMax?: number;
@@ -51,7 +51,7 @@ export interface ServerLimits {
   requestBytesMax?: number;
   /** Unread messages of all streams. Above this, windows shrink and no streams are opened; at twice this size, streams are ended. @default 256 MiB */
   unreadBytesMax?: number;
-  /** Memory for incomplete frames. A frame without space is read, dropped, and refused. @default 512 MiB */
+  /** Memory for incomplete frames. A frame that does not fit is read, dropped, and refused. @default 512 MiB */
   halfReadBytesMax?: number;
   /** Replies and messages that peers have not read. Above this, each connection gets little more, and no streams are opened. @default 256 MiB */
   unsentBytesMax?: number;
@@ -73,7 +73,7 @@ export interface ServeOptions {
   transports?: Transports;
   /** Needed for `tls://`. */
   tls?: TlsMaterial;
-  /** With TLS, also accept peers without a certificate. For services that machines need before they have one. @default false */
+  /** With TLS, also accept peers without a certificate. For services that a host needs before it has one. @default false */
   strangers?: boolean;
 }
 
@@ -87,6 +87,7 @@ const REPEATS_TOLD_MS = 10_000;
 /** The pause suggested to a refused caller: about the time in which a full server completes many of its calls. */
 const RETRY_AFTER_MS = 50;
 
+/** Starts an RPC server for the given services, plus the built-in reflection service. */
 export async function serve(options: ServeOptions): Promise<KuafuServer> {
   const {
     address,

@@ -9,7 +9,7 @@ import type { Unsent } from './core/unsent.ts';
  * side closes it. Transports know nothing about calls, and calls know nothing about sockets.
  */
 export interface Transport {
-  /** Rejects with KuafuError `Unavailable` if nothing answers there. */
+  /** Rejects with KuafuError `Unavailable` if nothing answers at the address. */
   connect(address: string, signal: AbortSignal): Promise<Channel>;
   /** `onRefused`: a peer was refused before it had a channel, with the reason. */
   listen(address: string, onChannel: (channel: Channel) => void, onRefused?: (peer: string, reason: string) => void): Promise<Listener>;
@@ -37,7 +37,7 @@ export interface ChannelEvents {
   frame(frame: Frame): void;
   /** The peer sent an invalid frame. No more frames will arrive; the owner reports the reason and closes. */
   violated(problem: string): void;
-  /** A frame was received but not kept; this is its header. Only with accounts or limits that require it. */
+  /** Called with the header of a frame that was received but discarded because of a memory budget or a size limit. */
   dropped?(header: FrameHeader, cause: DropCause): void;
   /** The peer has read all or much of the queued data: `unsentBytes` has decreased. */
   roomy?(): void;
@@ -45,15 +45,15 @@ export interface ChannelEvents {
   closed(reason: string): void;
 }
 
-/** Accounts that the channels of one server or client share. */
+/** Memory budgets that the channels of one server or client share. */
 export interface ChannelAccounts {
   readonly halfRead?: HalfRead;
   readonly unsent?: Unsent;
 }
 
-/** A direct way to the peer of a channel that goes through a proxy, which may hang. */
+/** A direct route to the peer of a proxied channel, for when the proxy hangs. */
 export interface Detour {
-  /** The proxy is known to hang, so new connections should use the direct way at once. */
+  /** The proxy is known to hang, so new connections should bypass it at once. */
   readonly wanted: boolean;
   connect(signal: AbortSignal): Promise<Channel>;
 }
@@ -65,7 +65,7 @@ export interface Channel {
   readonly binding?: Uint8Array;
   /** Increases with every received byte. This distinguishes a slow peer from a silent one. */
   readonly receivedBytes: number;
-  /** The way through a proxy, if the channel uses one. */
+  /** Set if the channel goes through a proxy. */
   readonly detour?: Detour | undefined;
   /** A simulated network may duplicate frames; no real one does. */
   readonly doubles?: boolean;
@@ -78,8 +78,8 @@ export interface Channel {
   /** Sets the limits for frames from now on. A channel starts with HELLO_LIMITS. */
   setLimits(limits: FrameLimits): void;
   /**
-   * Queues a frame. Frames of one turn of the event loop share a write. While the peer reads slowly, frames with large attachments or low
-   * priority wait, and others overtake them, but never frames of the same call. Of the waiting ones, high priority is sent first and low last.
+   * Queues a frame. Frames of one turn of the event loop share a write. While the peer reads slowly, frames with large attachments or low priority
+   * wait, and frames of other calls overtake them. Waiting frames are sent in order of priority.
    */
   send(frame: OutgoingFrame): void;
   /** Removes the waiting frames of this call. Returns true if its request or reply was among them, so that the peer knows nothing about it. */

@@ -12,14 +12,17 @@ import {
 import { NONCE_BYTES } from '../core/identify.ts';
 import { type Caller, type Challenge, type Guard, NOBODY } from '../guard-contract.ts';
 
-/** The called method, as the server stores it. */
+/** The method that a request calls. */
 export interface Asked {
-  /** `pangu-master.stat`. */
+  /** Qualified name, such as `pangu-master.stat`. */
   readonly what: string;
   readonly method: AnyMethod;
 }
 
-/** Allows or refuses calls and streams, and reports this to the guard. One for each server with a guard; callers.ts determines the caller. */
+/**
+ * Authorizes calls and streams, and reports each decision to the guard for its audit log. One for each server with a guard; callers.ts determines the
+ * caller.
+ */
 export class Admission {
   readonly guard: Guard;
   readonly #cluster: string;
@@ -63,7 +66,7 @@ export class Admission {
   }
 
   /**
-   * A handler has checked something that its request does not name, and refused. The audit log gets the full reason, the caller only the
+   * Audits a refusal by a handler, which checked a resource that the request does not name. The audit log gets the full reason, the caller only the
    * handler's message.
    */
   refusedByHandler(what: string, caller: Caller, error: KuafuError): void {
@@ -77,7 +80,7 @@ export class Admission {
     );
   }
 
-  /** A request of an unauthenticated caller was too large to be kept. */
+  /** Audits an unauthenticated request that was too large to be kept. */
   refusedUnread(reason: string): void {
     this.guard.refused(NOBODY, '', '', NO_RESOURCE, reason);
   }

@@ -27,7 +27,7 @@ export class ServerCall implements CallContext, Alarmed {
   readonly id: number;
   readonly requestBytes: number;
   readonly attachment: Buffer;
-  /** The deadline on this machine's monotonic clock. Only durations are transmitted, not times. */
+  /** The deadline on this host's monotonic clock. Only durations are transmitted, not timestamps. */
   readonly atMs: number;
   readonly meter: CallMeter;
   readonly trace: string | undefined;

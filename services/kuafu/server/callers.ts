@@ -31,8 +31,8 @@ interface Waiting {
 /** A guard normally only needs memory and signatures. If it takes longer, it is waiting for something that is down. */
 const ADMISSION_TIMEOUT_MS = 5_000;
 /**
- * Each refused set of credentials costs one or two signature checks. If a connection sends this many in a row, it is closed if it has no
- * authenticated caller. If it has one, as the connection of a machine's proxy does, it is kept, but only one more set per second is checked.
+ * Each rejected set of credentials costs one or two signature checks. After this many in a row, a connection without an authenticated caller is
+ * closed. One that has such a caller, like the connection of a host's proxy, stays open, but only one more set per second is checked.
  */
 export const REFUSED_IN_A_ROW_MAX = 32;
 const REFUSED_LOOK_MS = 1_000;
@@ -53,22 +53,22 @@ const NONE: Slot = {
 
 export interface CallersOptions {
   admission: Admission;
-  /** The value that only the two ends of the connection know. */
+  /** The TLS channel binding; see `Challenge.binding`. */
   binding: Uint8Array | undefined;
   clock: Clock;
   alarm: Alarm;
   log: Logger;
-  /** Passes on a frame that has waited, like a new one. For a request, `callerOf` knows the caller now. */
+  /** Dispatches a frame that was held back, as if it had just arrived. For a request, `callerOf` has the result by then. */
   resume(frame: Frame, waitedMs: number): void;
-  /** More frames follow a waiting request than allowed: it must be refused. */
+  /** Called when too many frames follow a waiting request, which must then be refused. */
   overloaded(id: number): void;
-  /** The value of `known` has changed. */
+  /** Called when the value of `known` may have changed. */
   changed(): void;
   /** Changes the number and size of waiting requests. They count as running calls, so the same limits apply. */
   counted(requests: number, bytes: number): void;
 }
 
-/** The callers on one connection, by slot. */
+/** Authenticates the callers of one connection, by credential slot, and holds back their requests until the guard has decided. */
 export class Callers {
   readonly challenge: Challenge;
   readonly #options: CallersOptions;
@@ -90,7 +90,7 @@ export class Callers {
     return slot === 0 ? NOBODY : (this.#slots[slot] ?? NONE).caller;
   }
 
-  /** Why the caller of a named slot is NOBODY. */
+  /** Why authentication failed for a slot, if it did. */
   failureOf(slot: number): KuafuError | undefined {
     return slot === 0 ? undefined : (this.#slots[slot] ?? NONE).failure;
   }
@@ -132,7 +132,7 @@ export class Callers {
     return this.#calls.size;
   }
 
-  /** The caller gave up. Returns false if the call is not waiting here. */
+  /** Drops a waiting call whose caller gave up. Returns false if the call is not waiting here. */
   withdraw(id: number): boolean {
     const slot = this.#calls.get(id);
     if (!slot) return false;
@@ -202,7 +202,7 @@ export class Callers {
     this.#decided(slot, 'admitted');
   }
 
-  /** `told`: the message for the caller if the error has no type. */
+  /** `fallbackMessage` is sent to the caller if the error is not a FeitianError. */
   #refused(number: number, slot: Slot, error: unknown, told = 'the guard failed'): void {
     if (this.#isOver(number, slot)) return;
     this.#refusedInARow++;
@@ -223,12 +223,12 @@ export class Callers {
     // Release all first, so that further frames of a request find it running.
     for (const { frame } of waiting) this.#release(frame);
     for (const { frame, sinceMs } of waiting) {
-      if (this.#closed) return; // what was resumed may have ended the connection
+      if (this.#closed) return; // a resumed frame may have closed the connection
       this.#options.resume(frame, this.#options.clock.monotonicMs() - sinceMs);
     }
   }
 
-  /** The decision came too late, or the slot has new credentials. */
+  /** Whether a decision of the guard is stale: it came too late, or the slot has new credentials. */
   #isOver(number: number, slot: Slot): boolean {
     return this.#closed || this.#slots[number] !== slot || slot.state !== 'admitting';
   }

@@ -40,9 +40,9 @@ const UNROUTED = meterOf('server', '', '');
 export class ServerConnection implements ChannelEvents {
   readonly #channel: Channel;
   readonly #shared: ServerShared;
-  /** Running calls by id. A call keeps its id until the caller has been told about its end. */
+  /** Running calls by id. A call keeps its id until its result has been sent to the caller. */
   readonly #calls = new Map<number, ServerCall>();
-  /** Calls that have ended for their callers, but whose handlers still run. */
+  /** Streams whose failure has been sent to the caller, but whose handlers still run. */
   readonly #told = new Set<ServerCall>();
   readonly #helloTimeout: Alarmed;
   /** Undefined if callers are not authenticated. */
@@ -51,7 +51,7 @@ export class ServerConnection implements ChannelEvents {
   readonly #wire: Wire;
   readonly #frameWatch: FrameWatch;
   readonly #replies: ReplyRoom;
-  /** How much each stream may send to the peer at its start. */
+  /** Initial flow-control window of each stream to the peer. */
   #windowBytes = 0;
   #state: 'greeting' | 'open' | 'draining' | 'closed' = 'greeting';
 
@@ -146,7 +146,7 @@ export class ServerConnection implements ChannelEvents {
     this.#channel.close(problem);
   }
 
-  /** A frame was read but not kept: tells its sender why. */
+  /** Sends an error for a frame that was read but discarded. */
   dropped(header: FrameHeader, cause: DropCause): void {
     const { kind, id, number, bodyBytes, attachmentBytes } = header;
     const bytes = bodyBytes + attachmentBytes;
@@ -217,7 +217,7 @@ export class ServerConnection implements ChannelEvents {
     this.#refuse(id, 'Unauthenticated', reason, failure?.details);
   }
 
-  /** The peer refuses this server, for example because of its certificate. */
+  /** Handles a peer that refuses this server, for example because of its certificate. */
   #handleRefusal(frame: Frame): void {
     const reason = `refused by the peer: ${goAwayReason(frame)}`;
     this.#shared.log.warn({ peer: this.#channel.peer, reason }, 'kuafu.connection.refused');
@@ -321,7 +321,7 @@ export class ServerConnection implements ChannelEvents {
     else if (fault) this.#failEarly(call, fault);
   }
 
-  /** A stream cannot continue. Its caller is told now, even if the handler continues. */
+  /** Fails a stream that cannot continue. The caller gets the error at once, even if the handler keeps running. */
   #failEarly(call: ServerStream, error: KuafuError): void {
     if (call.told || call.abortedWith) return;
     call.told = true;
@@ -335,7 +335,7 @@ export class ServerConnection implements ChannelEvents {
 
   #handleCancel(id: number): void {
     const call = this.#calls.get(id);
-    if (call instanceof ServerStream) this.#channel.withdraw(id); // messages that nobody reads
+    if (call instanceof ServerStream) this.#channel.withdraw(id); // drop the queued messages, which nobody will read
     if (call) call.abort(new KuafuError('Cancelled', 'the caller gave up'));
     // The call has not started, or nobody waits for its reply any more. Still tell the caller that its id is free.
     else if (this.#callers?.withdraw(id) || this.#channel.withdraw(id)) this.#refuse(id, 'Cancelled', 'the caller gave up');

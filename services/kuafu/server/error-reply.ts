@@ -5,9 +5,10 @@ import { encodeBody } from '../codec.ts';
 import { KuafuError } from '../contract.ts';
 import { errorToBody } from '../core/messages.ts';
 
-/** What callers are told about errors. */
-
-/** Logs an error whose details are not sent to the caller; returns the number of the log entry. `cause`: the original error. */
+/**
+ * Logs an untyped error, whose details are hidden from the caller, and returns the id of the log entry ('' for a typed error). `cause`: the original
+ * error.
+ */
 export function logUntold(log: Logger, told: unknown, cause: unknown, event: string, fields: object): string {
   if (told instanceof FeitianError) return '';
   const logged = randomBytes(6).toString('hex');
@@ -21,13 +22,13 @@ export function encodeError(error: unknown, logged: string): Buffer {
   try {
     return encodeBody(body);
   } catch {
-    return encodeBody({ ...body, details: {} }); // details that are no JSON
+    return encodeBody({ ...body, details: {} }); // the details cannot be encoded
   }
 }
 
 /**
- * If a handler's own call to another server was `Unauthenticated`, this says nothing about its caller. The caller would treat that code as a
- * refusal of its own call, which did not run. So it is converted.
+ * Converts `Unauthenticated` from a handler's own downstream call to `Internal`. Otherwise the caller would conclude that its own credentials were
+ * rejected and that its call did not run.
  */
 export function ownError(error: unknown): unknown {
   if (!(error instanceof KuafuError) || error.code !== 'Unauthenticated') return error;

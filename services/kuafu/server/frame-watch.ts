@@ -1,9 +1,6 @@
 import type { Channel } from '../transport.ts';
 
-/**
- * Detects an incomplete frame that makes no progress. Its memory is not available to others, and a peer that stops in the middle of a frame would
- * keep it forever.
- */
+/** Detects a stalled, incomplete frame. A peer that stops in the middle of a frame would otherwise hold its memory forever. */
 /** Interval between checks. */
 export const FRAMES_CHECK_MS = 5_000;
 /** A frame with less progress than this between two checks has stopped. No useful connection is that slow. */

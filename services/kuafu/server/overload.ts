@@ -2,9 +2,9 @@ import type { Priority } from '../contract.ts';
 import { roomWithin } from '../core/priority.ts';
 import type { ServerShared } from './shared.ts';
 
-/** These functions return why a server accepts no more of something, or undefined. */
+/** Load shedding. Each function returns the reason for refusing more work, or undefined. */
 
-/** `underWay`: running calls of the connection. */
+/** `inFlight`: the number of running calls on the connection. */
 export function callOverload(shared: ServerShared, underWay: number, requestBytes: number, priority: Priority): string | undefined {
   if (underWay >= roomWithin(shared.callsPerConnectionMax, priority)) return `${underWay} calls of this connection are under way`;
   if (shared.calls >= roomWithin(shared.callsMax, priority)) return `${shared.calls} calls are under way`;
@@ -22,5 +22,5 @@ export function streamOverload({ unread, unsent }: ServerShared): string | undef
 
 /** The refusal of a frame for which the server has no memory. */
 export function frameOverload({ halfRead }: ServerShared, bytes: number): string {
-  return `no room for ${bytes} bytes: ${halfRead.bytes} bytes of frames have come in part`;
+  return `no memory for ${bytes} bytes: incomplete frames already use ${halfRead.bytes} bytes`;
 }

@@ -8,7 +8,7 @@ export type ReadRequest = { request: RequestBody } | { violation: string } | { r
 /** Parses the body of a request frame. */
 export function readRequest(frameBody: Buffer): ReadRequest {
   const body = tryDecodeBody(frameBody);
-  // Half of a surrogate pair in a text results in such a string.
+  // An unpaired surrogate in a caller's string is encoded as invalid UTF-8.
   if (body.problem === NO_UTF8) return { refusal: NO_UTF8 };
   if (body.problem !== undefined) return { violation: `a request that is no MessagePack: ${body.problem}` };
   const request = parseRequest(body.value);

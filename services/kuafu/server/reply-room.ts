@@ -3,9 +3,9 @@ import type { Unsent } from '../core/unsent.ts';
 import type { Channel } from '../transport.ts';
 
 /**
- * Limits replies with attachments. They are as large as callers want, and a caller could request thousands at once and read none. So only some
- * handlers with such replies run at a time for one connection, and none starts while the connection has too much unread data (core/unsent.ts).
- * The others wait in order of arrival. With pieces of 4 MiB, the largest that Pangu returns, a connection uses at most 128 MiB.
+ * Limits concurrent replies with attachments. They are as large as callers want, and a caller could request thousands at once and read none. So only
+ * this many such handlers run at a time for one connection, and none starts while the connection has too much unread data (core/unsent.ts). The rest
+ * wait in FIFO order. With pieces of 4 MiB, the largest that Pangu returns, a connection uses at most 128 MiB.
  */
 const RUNNING_MAX = 16;
 
@@ -25,7 +25,7 @@ export class ReplyRoom {
     this.#unsent = unsent;
   }
 
-  /** Runs the handler now or when there is space. If its call ends before, it never starts. */
+  /** Runs the handler now, or when there is capacity. If its call ends first, the handler never starts. */
   run(method: AnyMethod, call: Call, handler: () => Promise<unknown>): Promise<unknown> {
     if (method.kind === 'stream' || !method.replyAttachment) return started(handler);
     if (this.#waiting.length === 0 && this.#hasRoom) return this.#begin(handler);
@@ -39,7 +39,7 @@ export class ReplyRoom {
     });
   }
 
-  /** Call it after the peer has read something, or a handler has ended. */
+  /** Starts waiting handlers. Call it after the peer has read something, or a handler has ended. */
   flush(): void {
     while (this.#waiting.length > 0 && this.#hasRoom) this.#waiting.shift()!();
   }
@@ -61,7 +61,7 @@ export class ReplyRoom {
   }
 }
 
-/** A handler that is not async may throw. */
+/** Calls a handler and turns a synchronous throw into a rejection. */
 function started(handler: () => Promise<unknown>): Promise<unknown> {
   try {
     return handler();

@@ -27,7 +27,7 @@ export interface ServerShared {
   readonly clock: Clock;
   readonly alarm: Alarm;
   readonly log: Logger;
-  /** Connections that violated the protocol. */
+  /** Log of protocol violations, with repeats aggregated. */
   readonly violations: Repeats;
   /** Undefined: everybody may call everything. */
   readonly admission: Admission | undefined;

@@ -12,7 +12,7 @@ import { type CallFacts, ServerCall } from './call.ts';
 /** A running stream on the server; the handler gets it as its context. */
 export class ServerStream extends ServerCall implements StreamContext<unknown, unknown> {
   readonly incoming: Incoming<unknown>;
-  /** The caller was told that the stream failed, but its handler has not ended yet. */
+  /** The stream's failure has been sent to the caller, but its handler has not ended yet. */
   told = false;
   readonly #outgoing: Outgoing;
   readonly #what: string;
@@ -24,7 +24,7 @@ export class ServerStream extends ServerCall implements StreamContext<unknown, u
       method: StreamMethod;
       unread: Unread;
       wire: Wire;
-      /** How much a stream may send at its start, according to the caller's hello. */
+      /** Initial flow-control window, from the caller's hello. */
       windowBytes: number;
       failed: (error: KuafuError) => void;
     },

@@ -3,9 +3,9 @@ import { recycleAttachment } from '../buffers.ts';
 import { FLAGS, type Frame } from '../core/frame.ts';
 
 /**
- * Callers may compress their frames; Feitian's own do not. On the wire such a frame has a body of 8 bytes, the sizes of its body and its attachment when
- * unpacked. Its attachment is both of them, one after the other, as one raw DEFLATE stream (RFC 1951). The sizes are checked before anything is unpacked, and
- * unpacking stops where they end, so a small frame cannot become a large one.
+ * Decompresses frames. Callers may compress their frames; Feitian's own client does not. A compressed frame has a body of 8 bytes: the uncompressed
+ * sizes of the original body and attachment. Its attachment is both of them, concatenated, as one raw DEFLATE stream (RFC 1951). The sizes are
+ * checked first and bound the output, which prevents decompression bombs.
  */
 const SIZES_BYTES = 8;
 /** Unpacking 8 MiB blocks the event loop for 19 ms, about as long as decoding the largest body. */
@@ -13,7 +13,7 @@ export const UNPACKED_BYTES_MAX = 8 * 1024 * 1024;
 
 export const isPacked = (frame: Frame): boolean => (frame.flags & FLAGS.compressed) !== 0;
 
-/** The frame as it was before it was compressed, or in one sentence what is wrong with it. */
+/** Returns the decompressed frame, or a description of the error. */
 export function unpack(frame: Frame): Frame | string {
   if (frame.body.length !== SIZES_BYTES) return `a compressed frame whose sizes take ${frame.body.length} bytes`;
   const bodyBytes = frame.body.readUInt32BE(0);
@@ -24,7 +24,7 @@ export function unpack(frame: Frame): Frame | string {
   let whole: Buffer;
   let readBytes: number;
   try {
-    // One byte more, so that a stream that goes on is told from one that ends.
+    // Allow one extra byte, to detect output longer than the declared size.
     const options = { info: true, maxOutputLength: bytes + 1, chunkSize: Math.max(constants.Z_MIN_CHUNK, bytes + 1) } as const;
     const unpacked = inflateRawSync(frame.attachment, options) as unknown as { buffer: Buffer; engine: { bytesWritten: number } };
     whole = unpacked.buffer;

@@ -26,11 +26,11 @@ interface Arrived {
 }
 
 /**
- * The messages that one side of a stream receives, as an iterator. They are kept encoded and decoded when they are taken, because decoded ones
- * can be many times as large, and credit counts encoded bytes.
+ * The messages that one side of a stream receives, as an iterator. They are buffered encoded and decoded when they are read, because decoded ones can
+ * be many times as large, and credit counts encoded bytes.
  *
  *   open --end--> ended       remaining messages can be read, then the iteration ends
- *        --fail--> failed     the same, or at once; then it throws
+ *        --fail--> failed     the iteration throws, at once or after the remaining messages
  *        --leave--> left      the reader has stopped: further messages are dropped
  */
 export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, undefined> {
@@ -99,7 +99,7 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
     }
     const waiting = this.#waiting.shift();
     if (waiting) this.#take({ body, attachment, costBytes }, waiting);
-    else this.#arrived.push({ body: Buffer.from(body), attachment, costBytes }); // the frame's body is only valid in this turn
+    else this.#arrived.push({ body: Buffer.from(body), attachment, costBytes }); // copy: the frame's body is only valid during this call
     return undefined;
   }
 

@@ -14,10 +14,10 @@ export const QUEUED_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
 const NOTHING = Buffer.alloc(0);
 const DONE = Promise.resolve();
 
-/** Where the frames of a stream are sent when its call is open. */
+/** The connection on which an open stream sends its frames. */
 export interface Wire {
   send(frame: OutgoingFrame): void;
-  /** The connection's limits: a message needs space in addition to credit. */
+  /** Backpressure of the connection: a message needs capacity here in addition to credit. */
   readonly room: SendRoom;
 }
 
@@ -27,7 +27,7 @@ interface Message {
   costBytes: number;
 }
 
-/** A running send: has its message until that is sent, then waits for credit and space for the next one. */
+/** A pending `send`. It holds its message until that is sent, then waits for credit and capacity for the next one. */
 interface Sending {
   message: Message | undefined;
   sinceMs: number;
@@ -40,8 +40,8 @@ interface Sending {
  *
  *   unopened --open--> open --end--> ending --last message is sent--> ended
  *
- * A failure in any state is final. A call whose opening was refused may be opened again. So sent messages are kept until the peer shows that it
- * has accepted the call (`heard`). That is at most the first window.
+ * A failure in any state is final. A call whose opening was refused may be opened again, so sent messages are kept for replay until the peer shows
+ * that it has accepted the call (`markAccepted`). That is at most the first window.
  */
 export class Outgoing implements Waiter {
   readonly #what: string;
@@ -59,7 +59,7 @@ export class Outgoing implements Waiter {
   #unheard: Message[] | undefined;
   #onFlushed: (() => void) | undefined;
 
-  /** `what`: name of the call, for error messages. `mayReopen`: keep sent messages until `heard`. */
+  /** `what`: name of the call, for error messages. `mayReopen`: keep sent messages until `markAccepted`. */
   constructor(options: { what: string; meter: CallMeter; nowMs: () => number; mayReopen: boolean }) {
     this.#what = options.what;
     this.#meter = options.meter;
@@ -95,7 +95,7 @@ export class Outgoing implements Waiter {
     this.#wire = undefined;
   }
 
-  /** The peer has accepted the call. */
+  /** Discards the replay buffer, because the peer has accepted the call. */
   heard(): void {
     this.#unheard = undefined;
   }
@@ -104,7 +104,7 @@ export class Outgoing implements Waiter {
     return this.#unheard !== undefined;
   }
 
-  /** Resolves when there is credit and space for the next message. */
+  /** Resolves when there is credit and capacity for the next message. */
   send(body: unknown, attachment?: Attachment): Promise<void> {
     if (this.#failure !== undefined) return quietly(this.#failure);
     if (this.#ending !== 'no') return Promise.reject(new KuafuError('InvalidRequest', `${this.#what}: a message after the end`));
@@ -139,7 +139,7 @@ export class Outgoing implements Waiter {
     return problem;
   }
 
-  /** The connection has space again. */
+  /** Called when the connection has capacity again. */
   roomy(): void {
     this.#flush();
   }
@@ -189,7 +189,7 @@ export class Outgoing implements Waiter {
       this.#queue.push({ message, sinceMs: this.#nowMs(), resolve, reject });
     });
     this.#maybeWaitForRoom();
-    waiting.catch(() => {}); // what ended the call is told by the call as well
+    waiting.catch(() => {}); // not an unhandled rejection: the call itself reports the error too
     return waiting;
   }
 
@@ -197,7 +197,7 @@ export class Outgoing implements Waiter {
     return this.#wire !== undefined && this.#credit.leftBytes > 0 && this.#wire.room.open;
   }
 
-  /** When credit arrives, `granted` is called. For space, this must register. */
+  /** Registers to be woken when the connection has capacity. New credit needs no registration, because it arrives through `granted`. */
   #maybeWaitForRoom(): void {
     if (this.#queue.length > 0 && this.#wire && this.#credit.leftBytes > 0) this.#wire.room.wait(this);
   }

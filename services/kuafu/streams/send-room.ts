@@ -1,19 +1,17 @@
 import type { Unsent } from '../core/unsent.ts';
 
 /**
- * Decides whether the streams of a connection may send more messages. In addition to credit there are two limits: data that the peer has not read
- * (core/unsent.ts), and work in one turn of the event loop. Without the latter, a handler with much credit and a fast connection could send
- * message after message without letting anything else run.
- *
- * Streams that must wait are queued here until the peer has read, or until the next turn.
+ * Backpressure for the streams of a connection. Besides credit there are two limits on sending: data that the peer has not read (core/unsent.ts), and
+ * work in one turn of the event loop. Without the latter, a handler with much credit and a fast connection could starve everything else. Streams that
+ * must wait are queued here until the peer has read, or until the next turn.
  */
-/** Some milliseconds of small messages; large ones reach the other limit first. */
+/** Bytes per turn of the event loop: a few milliseconds of small messages. Large ones reach the other limit first. */
 const TURN_COST_MAX = 4 * 1024 * 1024;
-/** The cost of a message: some microseconds, as for copying this many bytes. */
+/** Fixed overhead of a message, in bytes: it takes a few microseconds, like copying this many. */
 const MESSAGE_TURN_COST = 1024;
 
 export interface Waiter {
-  /** There is space again, but possibly not for long. */
+  /** Called when there is capacity again, possibly only briefly. */
   roomy(): void;
 }
 
@@ -33,7 +31,7 @@ export class SendRoom {
     return this.#turnCost < TURN_COST_MAX && this.#unsent.hasRoom(this.#channel.unsentBytes);
   }
 
-  /** A message was sent. */
+  /** Charges a sent message to the current turn. */
   spend(bytes: number): void {
     this.#turnCost += bytes + MESSAGE_TURN_COST;
     if (this.#turnEnds) return;
@@ -53,7 +51,7 @@ export class SendRoom {
     this.#waiters.delete(waiter);
   }
 
-  /** The peer has read, or a turn has ended. A waiter that finds no space again is queued behind the others. */
+  /** Wakes waiters after the peer has read or a turn has ended. One that finds no capacity again goes to the back of the queue. */
   flush(): void {
     if (this.#waiters.size === 0) return;
     for (const waiter of [...this.#waiters]) {

@@ -2,12 +2,12 @@ import type { Unread } from '../core/credit.ts';
 import { totals } from '../meter.ts';
 
 /**
- * Many slow readers at the same time indicate a fault. Below this limit, no stream should be slowed down by others; above it, memory is more
- * important.
+ * Default budget for unread stream messages. Below it, slow readers do not throttle other streams. Reaching it takes many slow readers at once, which
+ * indicates a fault, and then memory matters more.
  */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 
-/** The account of one server or client, which also counts in the total of the process. */
+/** The unread bytes of one server or client. They also count in the total of the process. */
 export class UnreadAccount implements Unread {
   readonly bytesMax: number;
   #bytes = 0;

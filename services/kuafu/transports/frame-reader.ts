@@ -92,8 +92,9 @@ export class FrameReader {
 }
 
 /**
- * The same for a socket that a server has accepted (with `pauseOnConnect`). Node supports `onread` only for outgoing connections, so the
- * connection is moved to a new Socket. If a version of Node lacks the required internals, the accepted socket is used unchanged, which is slower.
+ * Makes a socket that a server has accepted (with `pauseOnConnect`) read into the reader's buffers. Node supports `onread` only for outgoing
+ * connections, so the handle is moved to a new Socket. If a version of Node lacks the required internals, the accepted socket is used unchanged,
+ * which is slower.
  */
 export function readInto(accepted: Socket, reader: { readonly onread: FrameReader['onread']; read(chunk: Buffer): void }): Socket {
   const handle = (accepted as { _handle?: { useUserBuffer?: unknown } })._handle;
@@ -108,7 +109,7 @@ export function readInto(accepted: Socket, reader: { readonly onread: FrameReade
 }
 
 /**
- * The same for a socket that is already being read and cannot be moved, such as the server side of a TLS connection, which is bound to its
+ * Like `readInto`, for a socket that is already being read and cannot be moved, such as the server side of a TLS connection, which is bound to its
  * session. Node stores the read buffer of each socket under three symbols, which can be set. If they are not found, the socket is read as usual.
  */
 export function readOn(socket: Socket, reader: FrameReader): void {

@@ -15,10 +15,7 @@ export interface Transports {
   mem?: Transport;
 }
 
-/**
- * Sets the certificates for all clients and servers of this process that have none of their own. A process runs on one machine and uses that
- * machine's certificate. Undefined: there is none (any more).
- */
+/** Sets the host's certificates, for all clients and servers of this process that have none of their own. Undefined removes them. */
 export function useMachineTls(tls: TlsMaterial | undefined): void {
   ofMachine = tls;
   DEFAULTS.tls = tls && tlsTransport(tls);
