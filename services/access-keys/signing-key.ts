@@ -4,11 +4,11 @@ import type { Credential } from './core/credential.ts';
 const KEYS_MAX = 1000;
 const keys = new Map<string, { readonly secret: string; readonly scope: string; readonly key: KeyObject }>();
 
-/** What a signature is valid for, beside the request. */
+/** The credential scope: the day, region and service for which a signature is valid. */
 export const formatScope = ({ date, region, service }: Omit<Credential, 'accessKeyId'>): string =>
   `${date}/${region}/${service}/aws4_request`;
 
-/** A key is valid for one day, and takes four hashes. So the last one of each access key is kept. */
+/** Derives the SigV4 signing key. That takes four HMACs and the key is valid for a day, so the last one of each access key is cached. */
 export function signingKey(secret: string, credential: Credential): KeyObject {
   const { accessKeyId, date, region, service } = credential;
   const scope = formatScope(credential);
@@ -25,10 +25,10 @@ const hmac = (key: KeyObject | Buffer, text: string) => createHmac('sha256', key
 
 export const sign = (key: KeyObject, text: string): string => hmac(key, text).digest('hex');
 
-/** Headers are texts in latin1, whatever their bytes mean. */
+/** Node exposes header bytes as Latin-1 strings, whatever their real encoding. */
 export const sha256 = (text: string): string => createHash('sha256').update(text, 'latin1').digest('hex');
 
-/** Takes the same time wherever they differ. */
+/** Constant-time comparison. */
 export function isSameSignature(given: string, right: string): boolean {
   return given.length === right.length && timingSafeEqual(Buffer.from(given, 'latin1'), Buffer.from(right, 'latin1'));
 }

@@ -4,8 +4,8 @@ import type { Capability } from '../zhongkui/contract.ts';
 const time = (name: string) => timestamp(name, { withTimezone: true });
 
 /**
- * The access keys of all services. The table is in the schema of object storage, which was the first to have them. Their secrets are not stored: the cluster's key
- * and the id give them.
+ * The access keys of all services, in the `oss` schema for historical reasons. Secrets are not stored: they are derived from the cluster key and the
+ * id.
  */
 export const accessKeys = pgSchema('oss').table('access_keys', {
   id: text('id').primaryKey(),

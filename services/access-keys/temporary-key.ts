@@ -4,22 +4,22 @@ import { secretOf } from './secret.ts';
 
 type Key = KeyHolder & { readonly secret: string };
 
-/** Ids of access keys have no `~`. */
+/** Id of a temporary key: `<access key id>~<service>~<expiry in ms>`. Ids of access keys contain no `~`. */
 const ID = /^([^~]+)~([a-z]+)~(\d+)$/;
 
 /**
- * Makes a key for clients that get their keys from a service. Until then, it may read what the access key may read of that service, and nothing else. Nothing is
- * stored: its secret is calculated from that of the access key, and it ends with it.
+ * Creates a temporary key that a service hands to its clients. Until `untilMs`, it may read what the parent access key may read in that service, and
+ * nothing else. Nothing is stored: the secret is derived from the parent's, and revoking the parent ends the key.
  */
 export function temporaryKey({ accessKeyId, secret }: Pick<Key, 'accessKeyId' | 'secret'>, service: string, untilMs: number): KeyPair {
   const id = `${accessKeyId}~${service}~${untilMs}`;
   return { accessKeyId: id, secretAccessKey: secretOf(id, Buffer.from(secret)) };
 }
 
-/** Of which access key, if it is the id of a temporary one. */
+/** The parent access key's id, if `id` belongs to a temporary key. */
 export const parentOf = (id: string): string | undefined => ID.exec(id)?.[1];
 
-/** @returns undefined if its time is over */
+/** Resolves a temporary key to its rights and secret. Undefined if it has expired. */
 export function temporaryHolder(id: string, parent: Key, nowMs: number): Key | undefined {
   const [, , service, untilMs] = ID.exec(id)!;
   if (nowMs >= Number(untilMs)) return undefined;

@@ -1,33 +1,33 @@
 import { z } from 'zod';
 
 /**
- * The words that the command line, the build job and the packages of apps share.
+ * Types and constants shared by the command line, the build job and app packages.
  *
- * - An *app* is a directory as its author has it, such as an Express or a Django project. It becomes a Dayu application with one role.
+ * - An *app* is a source directory, such as an Express or a Django project. It becomes a Dayu application with the role `web`.
  * - A *build* is a Fuxi job that turns the sources of an app into a package.
  */
 
-/** The role of an app. The router sends requests for an application to its role of this name. */
+/** The role of an app's web server. The router sends an application's requests to the role of this name. */
 export const APP_ROLE = 'web';
 
-/** A variable that all apps have, and by which they are told from other services. Its value is the runtime. */
+/** Environment variable that distinguishes apps from other services. Its value is the runtime. */
 export const RUNTIME_VARIABLE = 'FEITIAN_RUNTIME';
 export const RUNTIMES = ['node', 'python', 'other'] as const;
 export type Runtime = (typeof RUNTIMES)[number];
 
-/** What a build adds to the files of an app is in this directory of the package. */
+/** Directory of the package for the files that the build adds. */
 export const APP_DIRECTORY = '.ace';
 
-/** Builds write their package below this directory of Pangu. From there it is moved to Dayu's packages. */
+/** Builds write their package below this Pangu directory. From there it is moved to Dayu's packages. */
 export const BUILDS_DIRECTORY = '/.ace/builds';
 
-/** What the last release of an app printed that ran beside an instance. */
+/** Pangu path of the output of the last release command that ran beside an instance. */
 export const releaseLogPath = (app: string): string => `${BUILDS_DIRECTORY}/${app}-release.log`;
 
 /** The workflow type of one run of a command, which a Temporal Schedule starts. */
 export const CRON_WORKFLOW_TYPE = 'aceCron';
 
-/** Its document. */
+/** Input of the `aceCron` workflow. */
 export const cronSchema = z.strictObject({
   cluster: z.string().min(1),
   application: z.string().min(1),
@@ -41,10 +41,10 @@ export type Cron = z.output<typeof cronSchema>;
 /** The workflow type of `feitian app push`, from the build to the end of the rollout. */
 export const PUSH_WORKFLOW_TYPE = 'acePush';
 
-/** So only one push of an app can be under way. */
+/** One workflow id per app, so that only one push of it runs at a time. */
 export const pushId = (app: string): string => `push-${app}`;
 
-/** Its document. */
+/** Input of the `acePush` workflow. */
 export const pushSchema = z.strictObject({
   cluster: z.string().min(1),
   app: z.string().min(1),
@@ -54,11 +54,11 @@ export const pushSchema = z.strictObject({
   sources: z.string().min(1),
   /** The `dayu.json` of the new version. */
   descriptor: z.record(z.string(), z.unknown()),
-  /** The line `release` of the Procfile. */
+  /** The `release` command of the Procfile. */
   release: z.string().min(1).optional(),
-  /** The document of the rollout. */
+  /** Input of the rollout workflow. */
   rollout: z.record(z.string(), z.unknown()),
-  /** Proves who pushes. Clusters with keys require it. */
+  /** Signature that proves who pushes. Required in clusters with keys. */
   pusher: z.strictObject({ token: z.string(), proof: z.string(), expires: z.int() }).optional(),
 });
 export type Push = z.output<typeof pushSchema>;
@@ -68,18 +68,18 @@ export const PUSH_PHASES = ['building', 'releasing', 'deploying', 'done', 'faile
 /** Answer of the query `progress`. */
 export interface PushProgress {
   phase: (typeof PUSH_PHASES)[number];
-  /** What has begun, in this order. */
+  /** The steps that have started, in order. */
   steps: PushStep[];
-  /** When the build has ended. */
+  /** Set once the build has ended. */
   built?: BuiltPackage;
 }
 
 export type PushStep =
   | { kind: 'build' | 'release' | 'rollout'; workflowId: string; runId: string }
-  /** The release of an app with secrets runs beside an instance, which has them. */
+  /** The release command of an app with secrets runs beside an instance, which has the secrets. */
   | { kind: 'releaseBeside'; instance: string; node: string };
 
-/** What the workflow returns. */
+/** Result of the `acePush` workflow. */
 export interface BuiltPackage {
   digest: string;
   bytes: number;

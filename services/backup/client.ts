@@ -18,7 +18,7 @@ export { BackupError, DirectoryStore, directoryOf };
 export const openStore = (address: string): BackupStore =>
   isS3(address) ? new S3Store(parseS3Address(address)) : new DirectoryStore(directoryOf(address));
 
-/** The address of a store within another one. */
+/** The address of a store nested in another store. */
 export function addressBelow(address: string, name: string): string {
   if (!isS3(address)) return resolve(directoryOf(address), name);
   const url = new URL(address);

@@ -2,12 +2,12 @@ import { z } from 'zod';
 import { type Problem, schemaProblems } from '../base/problems.ts';
 
 /**
- * The types for backups that others use: the document, queries and results of the workflow `clusterBackup`, and the interface of the store.
+ * Public types of backups: the input, queries and result of the workflow `clusterBackup`, and the interface of the store.
  *
- * A *set* is one backup of a whole cluster. It has several *parts*. Temporal and Postgres are saved in the state of the same moment. If Postgres were older,
- * effects of work that Temporal considers done would be missing. If it were newer, completed work might have deleted data that a restored workflow still
- * needs. After them come Nuwa, the configuration, and the chunks that Postgres references. Activities that were running at that moment are repeated after a
- * restore; they are idempotent.
+ * A *set* is one backup of a whole cluster, and has several *parts*. Temporal and Postgres are saved at the same point in time. An older Postgres
+ * would lack effects of work that Temporal considers done. In a newer one, completed work might have deleted data that a restored workflow still
+ * needs. Then come Nuwa, the configuration, and the chunks that Postgres references. Activities that were running at the snapshot are repeated after
+ * a restore; they are idempotent.
  */
 export const BACKUP_WORKFLOW = 'clusterBackup';
 /** Workflow id of a backup that a user starts. It is fixed, so that a second request joins the running backup. */
@@ -15,10 +15,10 @@ export const BACKUP_ID = 'cluster-backup';
 /** Id of the Temporal Schedule that `feitian backup --every` creates. */
 export const BACKUP_SCHEDULE_ID = 'cluster-backup';
 
-/** Type of the failure in a cluster that was restored from the set which this workflow was writing. */
+/** Failure type raised in a cluster that was restored from the very set that the workflow was writing. */
 export const RESTORED = 'Restored';
 
-/** Type of a failure that may be mended while the backup waits, such as a full disk. */
+/** Failure type for problems that an operator can fix while the backup waits, such as a full disk. */
 export const MENDABLE = 'Mendable';
 
 /** The only argument of `clusterBackup`. */
@@ -31,7 +31,7 @@ export const backupSchema = z.strictObject({
   keep: z.int().min(1).max(100_000).optional(),
   /** Rate limit for copying chunks. @default no limit */
   bytesPerSecond: z.int().min(1).max(Number.MAX_SAFE_INTEGER).optional(),
-  /** Use the store although it has backups of another cluster, which no longer exists. From then on it belongs to this cluster. */
+  /** Use the store even though it has backups of another cluster, which no longer exists. The store then belongs to this cluster. */
   takeOver: z.boolean().default(false),
   user: z.string().min(1).max(100).default('default'),
 });
@@ -52,7 +52,6 @@ export type BackupPart = (typeof SAVE_STEPS)[SaveStep][number] | 'files';
 export const BACKUP_PHASES = ['saving', 'paused', 'done', 'incomplete', 'failed', 'cancelled'] as const;
 export type BackupPhase = (typeof BACKUP_PHASES)[number];
 
-/** The result of saving one part. */
 export interface SavedPart {
   bytes: number;
   /** For example `22 tables, 1,500 rows`, or why the part was left out. */
@@ -87,7 +86,6 @@ export interface BackupResult {
   removed: string[];
 }
 
-/** The result of one step of copying chunks. */
 export interface ChunksStep {
   /** Position in the list of chunks. The next step starts there. */
   position: number;

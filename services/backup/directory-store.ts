@@ -52,7 +52,7 @@ export class DirectoryStore implements BackupStore {
       }
       await this.#own(this.#publish(temporary, target));
     } catch (error) {
-      await rm(temporary, { force: true }).catch(() => {}); // the first error says more
+      await rm(temporary, { force: true }).catch(() => {}); // the first error is more informative
       throw error;
     }
   }
@@ -125,7 +125,7 @@ export class DirectoryStore implements BackupStore {
     await this.#syncDirectories(dirname(target), made);
   }
 
-  /** Says of an error that it is about this place, not about what is stored there. */
+  /** Converts file system errors of `work` to PlaceFailed, which tells them apart from errors of the content stream. */
   #own<T>(work: Promise<T>): Promise<T> {
     return work.catch((error) => {
       throw placeFailure(this.place, error);

@@ -7,7 +7,7 @@ const LAST_PATH = '/pangu/backup/last';
 
 const lastBackupSchema = z.object({
   set: z.string(),
-  /** Address of the store. */
+  /** Address of the backup store. */
   to: z.string(),
   endedAtMs: z.number(),
   /** Why the backup is not usable; empty if it is. */

@@ -45,14 +45,14 @@ export class PanguStore implements BackupStore {
     }
   }
 
-  /** Also removes the directories that are empty then. */
+  /** Also removes parent directories that become empty. */
   async remove(name: string): Promise<void> {
     const options = { force: true, skipTrash: true };
     for (let path = this.#pathOf(name); path.length >= this.place.length; path = posix.dirname(path))
       if (!(await this.#pangu.rm(path, options).then(() => true, unless('ENOTEMPTY')))) return;
   }
 
-  /** Pangu removes what was never closed by itself. */
+  /** Nothing to do: Pangu itself removes files that were never closed. */
   async clearAbandoned(): Promise<void> {}
 
   #pathOf(name: string): string {

@@ -12,7 +12,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EFBIG: 'its file system does not take files of this size',
 };
 
-/** Explains an error of the operating system about the place of a store. */
+/** Converts an OS error from a store's directory to a PlaceFailed error with a readable reason. */
 export function placeFailure(place: string, cause: unknown): BackupError {
   if (cause instanceof BackupError) return cause;
   const reason = REASONS[(cause as NodeJS.ErrnoException).code ?? ''];
@@ -21,7 +21,7 @@ export function placeFailure(place: string, cause: unknown): BackupError {
   });
 }
 
-/** Whether this is probably the wrong place, not one that will soon be usable. */
+/** Whether the error suggests a wrong directory rather than a temporary problem. */
 export function isWrongPlace({ cause }: BackupError): boolean {
   return ['EACCES', 'EPERM', 'EROFS', 'ENOTDIR'].includes((cause as NodeJS.ErrnoException | undefined)?.code ?? '');
 }

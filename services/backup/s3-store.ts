@@ -1,6 +1,6 @@
 /**
- * A store in S3-compatible object storage. An object becomes visible only when it is complete, and is listed at once. What the address does not say is taken
- * from the places that all S3 tools use: the environment, `~/.aws`, or the machine's role.
+ * A store in S3-compatible object storage. An object becomes visible only when it is complete, and is listed at once. Settings that the address omits
+ * come from the standard AWS sources: the environment, `~/.aws`, or the host's IAM role.
  */
 import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -39,7 +39,7 @@ const REASONS: Readonly<Record<string, string>> = {
 const ANSWERS = ['NoSuchKey', 'NotFound', 'InvalidRange'];
 /** HTTP status codes of permanent errors. Others may be temporary. */
 const REFUSALS = [400, 401, 403, 404];
-/** Services name the lack of space in different ways. */
+/** S3 services use different error names for a lack of space. */
 const FULL = /Quota|StorageFull|InsufficientStorage/;
 const UNREACHABLE = ['ECONNREFUSED', 'ECONNRESET', 'ENOTFOUND', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT'];
 

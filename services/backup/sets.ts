@@ -43,7 +43,7 @@ export async function writeJson(store: BackupStore, name: string, value: unknown
   await store.put(name, text());
 }
 
-/** The archive of the database's log may be stored in the same place. */
+/** The database's WAL archive may share the store. */
 const ARCHIVE = 'archive/';
 
 /** Makes this cluster the owner of the store, if it has no owner or if `takeOver` is set. Errors: BadStore. */
@@ -54,14 +54,14 @@ export async function ownStore(store: BackupStore, owner: Owner, takeOver = fals
       if (!name.startsWith(ARCHIVE))
         throw new BackupError(
           'BadStore',
-          `${store.place} already contains other files, such as ${name}. Use an empty place, or one with backups`,
+          `${store.place} already contains other files, such as ${name}. Use an empty location, or one with backups`,
         );
   } else {
     if (found.cluster === owner.cluster && found.storage === owner.storage) return;
     if (!takeOver) {
       const whose = found.cluster === owner.cluster ? 'another cluster of this name' : `the cluster ${found.cluster}`;
       const ways =
-        'Use another place. If that cluster no longer exists, for example because this one was restored from it, use --take-over';
+        'Use another location. If that cluster no longer exists, for example because this one was restored from it, use --take-over';
       throw new BackupError('BadStore', `${store.place} contains backups of ${whose}. ${ways}`);
     }
   }

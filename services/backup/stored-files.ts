@@ -4,7 +4,6 @@ import type { BackupStore } from './contract.ts';
 import type { StoredFile } from './core/manifest.ts';
 import { BackupError } from './errors.ts';
 
-/** Stores a file. @returns its length and checksum. */
 export async function storeFile(store: BackupStore, name: string, content: AsyncIterable<Uint8Array>): Promise<StoredFile> {
   const hash = createHash('sha256');
   let bytes = 0;
@@ -19,7 +18,7 @@ export async function storeFile(store: BackupStore, name: string, content: Async
   return { name, bytes, sha256: hash.digest('hex') };
 }
 
-/** Reads a stored file. Errors: NotStored; Damaged, which may come only after the last block. */
+/** Reads a stored file. Errors: NotStored; Damaged, which may be thrown only after the last block. */
 export async function* readStored(store: BackupStore, { name, bytes, sha256 }: StoredFile): AsyncIterable<Uint8Array> {
   const hash = createHash('sha256');
   let read = 0;

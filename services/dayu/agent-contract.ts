@@ -4,9 +4,9 @@ import type { Deployment, Instance } from './contract.ts';
 export interface DayuAgent {
   readonly node: string;
   /**
-   * Makes the node run this deployment of the application and no other. First the new release is unpacked and checked next to the old one. Then the old
-   * instances are removed from Nuwa, drained and stopped, and the new ones are started and, once healthy, registered in Nuwa. Does nothing if the deployment
-   * is already running and healthy. `startedBeforeMs`: instances that started before that time start anew.
+   * Makes the node run this deployment of the application and no other. First the new release is unpacked and checked next to the old one. Then the
+   * old instances are removed from Nuwa, drained and stopped, and the new ones are started and, once healthy, registered in Nuwa. Does nothing if the
+   * deployment is already running and healthy. Instances that started before `startedBeforeMs` are restarted.
    *
    * @throws DayuError BadPackage and StorageFailed before anything was stopped; StartFailed or Unhealthy with the end of the log
    */
@@ -20,13 +20,13 @@ export interface DayuAgent {
 export interface DeployOptions {
   healthyWithinMs: number;
   startedBeforeMs?: number;
-  /** Ask the new instances for a page: `path`, or else `/`. */
+  /** Smoke-test the new instances with a GET of `path`, or else of `/`. */
   page?: { path?: string | undefined };
 }
 
 export interface ObserveOptions {
   ms: number;
-  /** How long ago the rollout began. If given, the answers to the routers' requests are judged too. */
+  /** Time since the rollout began. If given, the responses that routers got from the instances are evaluated too. */
   rolloutMs?: number;
 }
 

@@ -2,10 +2,10 @@ import { APP_DIRECTORY, APP_ROLE, RUNTIME_VARIABLE } from '../contract.ts';
 import type { AppPlan } from './detect-app.ts';
 
 /**
- * The `dayu.json` of an app: the role `web`, and one for each other process of its Procfile.
+ * Generates the `dayu.json` of an app: the role `web`, and one role for each other process of its Procfile.
  *
- * Any web app accepts connections when it is ready, so that is its health check, unless `health` is a path. Few apps finish their requests when they are told to end, so the agent waits for
- * these first. `drainMs` is the time that routers have to notice.
+ * The health check is a TCP connect, unless `health` is a path. Few apps finish their requests after SIGTERM, so the agent waits for those first.
+ * `drainMs` is the time that routers get to notice that an instance is leaving.
  */
 export function appDescriptor(
   name: string,
@@ -30,12 +30,12 @@ export function appDescriptor(
 }
 
 function checkOf(health: string): object {
-  // An app that is busy answers slowly, and must not lose its requests for that.
+  // Long timeout: a busy app answers slowly, and must not be taken out of service for that.
   if (health.startsWith('/')) return { http: { port: 'http', path: health }, timeoutMs: 10_000 };
   return { tcp: { port: 'http' }, ...(health === 'none' ? { ignoreAnswers: true } : {}) };
 }
 
-/** The `health` with which a descriptor was made. */
+/** Recovers the `health` argument of `appDescriptor` from a descriptor. */
 export function healthOf(
   descriptor: { roles: Record<string, { health: { http?: { path: string }; ignoreAnswers?: true } }> } | undefined,
 ): string {
@@ -43,18 +43,18 @@ export function healthOf(
   return health?.http?.path ?? (health?.ignoreAnswers ? 'none' : 'default');
 }
 
-/** Runs a command in the directory of a package, with what the build has installed. */
+/** Wraps a command so that it runs in the package directory, with the dependencies that the build installed. */
 export const withPackages = (command: readonly string[]): string[] => ['/bin/sh', `${APP_DIRECTORY}/run.sh`, ...command];
 export const shellCommand = (line: string): string[] => withPackages(['/bin/sh', '-c', line]);
 
 const ENVIRONMENT = {
   NODE_ENV: 'production',
   PYTHONUNBUFFERED: '1',
-  // Some servers accept only connections from their own machine unless told otherwise.
+  // Some servers listen on loopback only by default.
   HOST: '0.0.0.0',
   FASTIFY_ADDRESS: '0.0.0.0',
-  // The router says in headers what the client has asked for. gunicorn and uvicorn, Auth.js, and SvelteKit believe that only if told so, and would send browsers to
-  // `http://` or to localhost.
+  // The router passes the original scheme and host in X-Forwarded-* headers. gunicorn, uvicorn, Auth.js and SvelteKit trust these only if configured
+  // to, and would otherwise redirect browsers to `http://` or to localhost.
   FORWARDED_ALLOW_IPS: '*',
   AUTH_TRUST_HOST: 'true',
   PROTOCOL_HEADER: 'x-forwarded-proto',

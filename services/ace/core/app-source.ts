@@ -1,10 +1,10 @@
 import { PROCFILE_NAME } from './procfile.ts';
 
-/** The directory of an app, as far as detection reads it. */
+/** The parts of an app's directory that detection reads. */
 export interface AppSource {
-  /** All files that are sent, relative to the directory. */
+  /** All files that are uploaded, relative to the directory. */
   paths: readonly string[];
-  /** The text of those that say what the app is, by path. See `tellsWhatItIs`. */
+  /** Contents of the files that detection needs, by path. See `isNeededForDetection`. */
   texts: Readonly<Record<string, string>>;
 }
 
@@ -15,7 +15,7 @@ const AT_THE_TOP = [
   'pyproject.toml',
   'Pipfile',
   'manage.py',
-  // The versions of tools
+  // Files that pin tool versions
   'pnpm-lock.yaml',
   'yarn.lock',
   '.nvmrc',
@@ -24,11 +24,10 @@ const AT_THE_TOP = [
   '.tool-versions',
   'runtime.txt',
 ];
-/** Files in which people create the application object, the usual ones first. */
+/** Modules that typically create the Python application object, the most common first. */
 export const PYTHON_ENTRIES = ['app', 'main', 'wsgi', 'asgi', 'application', 'server', 'api', 'index', 'run', '__init__'];
 const PYTHON_ENTRY = new RegExp(`^(?:\\w+/){0,2}(?:${PYTHON_ENTRIES.join('|')})\\.py$`);
 
-/** Whether detection needs the text of a file. */
 export function tellsWhatItIs(path: string): boolean {
   return AT_THE_TOP.includes(path) || PROCFILE_NAME.test(path) || PYTHON_ENTRY.test(path);
 }

@@ -6,7 +6,7 @@ export interface Build {
   version: string;
   /** Path in Pangu of the archive with the sources and the build script. */
   sources: string;
-  /** Those that the app has already. Some frameworks write them into the pages that they build. */
+  /** The app's current variables. Some frameworks inline them into the pages that they build. */
   variables: Readonly<Record<string, string>>;
   user: string;
 }
@@ -14,7 +14,7 @@ export interface Build {
 /** Builds of the same version have the same workflow id, so only one of them can run. */
 export const buildId = ({ app, version }: Pick<Build, 'app' | 'version'>): string => `build-${app}-${version}`;
 
-/** Where the package is when the job has succeeded. */
+/** Pangu directory that holds the package after a successful build. */
 export const builtDirectory = ({ app, version }: Pick<Build, 'app' | 'version'>): string => `${BUILDS_DIRECTORY}/${app}-${version}`;
 
 export function buildJob(build: Build): object {
@@ -30,7 +30,7 @@ export function buildJob(build: Build): object {
         instances: 1,
         // Bundlers such as that of Next.js need about 1 GB.
         resources: { cpu: 1, memoryMiB: 1024 },
-        // A build that fails would fail again. One that was interrupted is repeated anyway.
+        // A failed build would fail again. An interrupted one is retried regardless of this limit.
         retry: { maxAttempts: 1 },
         backup: { enabled: false },
       },

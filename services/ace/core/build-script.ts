@@ -4,17 +4,17 @@ export interface PackageLimits {
 }
 
 /**
- * The program of a build: a shell script that installs and builds in the directory of the app, and writes the package to standard output. All else that is printed
- * goes to the log of the job. `steps` are lines for the shell.
+ * Generates the build's shell script. It runs the shell commands in `steps` in the app's directory and writes the package to stdout. All other output
+ * goes to the job's log.
  */
 export function buildScript(steps: readonly string[], limits: PackageLimits): string {
   return `set -eu
 exec 3>&1 >&2
 export npm_config_update_notifier=false npm_config_fund=false npm_config_audit=false PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_ROOT_USER_ACTION=ignore
-# npm and pip keep downloads in the home directory, which a fenced job may not write to.
+# npm and pip keep downloads in the home directory, which a sandboxed job may not write to.
 export TMPDIR="\${TMPDIR:-/tmp}"
 [ -w "\${HOME:-}" ] || export HOME="$TMPDIR"
-# What earlier steps have installed for later ones.
+# Tools that earlier steps install for later ones.
 export PATH="$PWD/.ace/tools/node_modules/.bin:$PWD/.ace/node/bin:$PWD/.ace/python-home/bin:$PATH"
 # Yarn would leave the packages in archives that only Yarn can load.
 export YARN_NODE_LINKER=node-modules YARN_ENABLE_TELEMETRY=0
@@ -26,7 +26,7 @@ grep -Eqs 'allowScripts|allowBuilds|BuiltDependencies' package.json pnpm-workspa
 
 ${steps.map((step) => `echo '$ ${step.replaceAll("'", `'\\''`)}'\n${step}`).join('\n')}
 
-# Programs of Python packages begin with the path of Python on this node.
+# The shebangs of installed Python scripts name this node's Python; make them portable.
 for program in .ace/python/bin/* .ace/project/bin/* .ace/server/bin/*; do
   [ -f "$program" ] || continue
   sed '1s|^#!.*python.*|#!/usr/bin/env python3|' "$program" > .ace/program

@@ -1,9 +1,9 @@
 import { APP_DIRECTORY, type Cron } from '../contract.ts';
 
 export interface CronFacts {
-  /** Path in Pangu of the package that the app runs. */
+  /** Path in Pangu of the app's current package. */
   package: string;
-  /** As the app has them. */
+  /** The app's current environment variables. */
   variables: Readonly<Record<string, string>>;
 }
 
@@ -15,7 +15,7 @@ export function cronJob({ application, command, cluster, user }: Cron, { package
     user,
     tasks: {
       run: {
-        // Nobody reads the standard output of this job, so it goes to the log too.
+        // Nothing reads this job's stdout, so it is redirected to the log.
         run: {
           command: [
             '/usr/bin/env',
@@ -31,7 +31,7 @@ export function cronJob({ application, command, cluster, user }: Cron, { package
         },
         package: `pangu://${cluster}${archive}`,
         instances: 1,
-        // A command may have done half of its work.
+        // No retry: a failed command may have done half of its work.
         retry: { maxAttempts: 1 },
         backup: { enabled: false },
       },

@@ -1,13 +1,13 @@
 /**
- * Finds out what an app is, how it is built and how it is started, from the files that people have anyway. Nothing is asked and no file is written for Feitian.
+ * Detects an app's runtime, build steps and start command from its ordinary project files. No prompt or Feitian-specific file is needed.
  *
- * The start command is a line for the shell, as in a Procfile. The first of these counts:
+ * The start command is a shell command, as in a Procfile. The first match wins:
  *
- *   1. `web:` in the Procfile
- *   2. the script `start` of package.json
- *   3. the Django, Flask or FastAPI application that the Python files create
- *   4. ENTRYPOINT and CMD of the Dockerfile
- *   5. the file that package.json names as `main`, or a file with a usual name such as server.js or main.py
+ * 1. `web:` in the Procfile
+ * 2. the script `start` of package.json
+ * 3. the Django, Flask or FastAPI application that the Python files create
+ * 4. ENTRYPOINT and CMD of the Dockerfile
+ * 5. the file that package.json names as `main`, or a file with a conventional name such as server.js or main.py
  */
 import { messageOf } from '../../base/errors.ts';
 import { APP_ROLE, type Runtime } from '../contract.ts';
@@ -19,18 +19,18 @@ import { pythonApp } from './python-app.ts';
 
 export interface AppPlan {
   runtime: Runtime;
-  /** For people, such as `Django`. */
+  /** Display name of the kind of app, such as `Django`. */
   title: string;
-  /** The name that the app gives itself. */
+  /** The name in package.json. */
   name?: string;
-  /** Lines for the shell, which run one after the other in the app's directory. */
+  /** Shell commands that run in order in the app's directory. */
   build: string[];
   start: string;
   /** Commands of the processes that run beside the web server, by role. */
   others: Procfile['processes'];
-  /** Runs once for each new version, before that gets requests. */
+  /** Command that runs once for each new version, before the version gets requests. */
   release?: string;
-  /** What people should know, such as files that are not used. */
+  /** Hints for the user, such as files that are ignored. */
   notes: string[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * The start command of a Dockerfile: its last ENTRYPOINT and CMD. Both have two forms: a JSON list of arguments, or a line for the shell. Everything else in the
- * file is about images, which apps don't have.
+ * The start command of a Dockerfile: its last ENTRYPOINT and CMD, each in exec form (a JSON list) or shell form. All other instructions concern
+ * images, which apps don't have.
  */
 export function startInDockerfile(text: string): string | undefined {
   const instructions = text
@@ -13,12 +13,12 @@ export function startInDockerfile(text: string): string | undefined {
   for (const line of instructions) {
     const [, name, rest = ''] = /^\s*(FROM|ENTRYPOINT|CMD)\s+(.*\S)\s*$/i.exec(line) ?? [];
     const kind = name?.toUpperCase();
-    // Each stage of a build begins anew.
+    // Each build stage starts afresh.
     if (kind === 'FROM') last.ENTRYPOINT = last.CMD = undefined;
     else if (kind === 'ENTRYPOINT' || kind === 'CMD') last[kind] = listOf(rest) ?? rest;
   }
   const { ENTRYPOINT: entry, CMD: command } = last;
-  // As Docker has it: an ENTRYPOINT in the shell form ignores CMD.
+  // As in Docker, an ENTRYPOINT in shell form ignores CMD.
   if (typeof entry === 'string') return entry;
   const parts = [entry, typeof command === 'string' && entry ? ['sh', '-c', command] : command].filter((part) => part !== undefined);
   return parts.map((part) => (typeof part === 'string' ? part : shellLine(part))).join(' ') || undefined;
@@ -33,7 +33,7 @@ function listOf(text: string): string[] | undefined {
   }
 }
 
-/** A line that a shell reads as exactly these arguments. */
+/** Quotes arguments so that a shell reads them back exactly. */
 export function shellLine(parts: readonly string[]): string {
   return parts.map((part) => (/^[\w@%+=:,./-]+$/.test(part) ? part : `'${part.replaceAll("'", `'\\''`)}'`)).join(' ');
 }

@@ -6,17 +6,17 @@ import { wantedNode } from './runtime-version.ts';
 
 /** The Node.js side of an app: how it is built and started. */
 export interface NodeApp {
-  /** Of the package, as it is written. */
+  /** The `name` in package.json, unchanged. */
   name?: string;
   build: string[];
   notes: string[];
-  /** `npm start` */
+  /** `npm start`, if package.json has that script. */
   start?: string;
-  /** What is started if nothing else says how. */
+  /** Start command of last resort. */
   fallback?: string;
 }
 
-/** @throws if `package.json` is no JSON */
+/** Undefined if the app has no `package.json`. @throws if that file is not valid JSON */
 export function nodeApp(source: AppSource): NodeApp | undefined {
   const { paths, texts } = source;
   const text = texts['package.json'];

@@ -1,6 +1,6 @@
 /**
- * Which tool installs the packages of a Node.js app, and how. The app names it in `packageManager`, or else its lock file does: a tool of another version may
- * refuse that file, or install other packages than the author has.
+ * Chooses the package manager of a Node.js app and its install commands. `packageManager` decides, or else the lock file: another version of the tool
+ * may reject that file, or install different packages than the author has.
  *
  * npm is on every node. It installs the other tools into the package, because start commands use them too.
  */
@@ -8,18 +8,18 @@ import type { AppSource } from './app-source.ts';
 import { objectOf } from './object-of.ts';
 
 export interface NodePackages {
-  /** Lines for the shell. */
+  /** Shell commands. */
   build: string[];
   notes: string[];
 }
 
 interface Tool {
   name: 'npm' | 'pnpm' | 'yarn' | 'bun';
-  /** As npm takes it; undefined: the npm that is there. */
+  /** An npm version specifier. Undefined: use the node's own npm. */
   version?: string;
 }
 
-/** By tool, the one that counts first. */
+/** Lock files by tool, in order of precedence. */
 const LOCK_FILES = [
   ['pnpm', ['pnpm-lock.yaml']],
   ['npm', ['package-lock.json', 'npm-shrinkwrap.json']],
@@ -39,7 +39,7 @@ export function nodePackages(source: AppSource, document: Record<string, unknown
   };
 }
 
-/** `packageManager` is a name with an exact version, and perhaps a checksum: `pnpm@9.1.0+sha512.…`. Volta has a list of versions. */
+/** The tool pinned by `packageManager` (a name, an exact version and maybe a checksum: `pnpm@9.1.0+sha512.…`) or by Volta. */
 function namedTool({ packageManager, volta }: Record<string, unknown>): Tool | undefined {
   const [, name, version] = /^(npm|pnpm|yarn|bun)@(\d[\w.-]*)/.exec(String(packageManager)) ?? [];
   if (name) return { name: name as Tool['name'], version: version! };
@@ -68,14 +68,14 @@ function yarnOf(lock: string): string {
 
 function addTool({ name, version }: Tool): string[] {
   if (version === undefined) return [];
-  // Yarn has another package since version 2.
+  // Yarn 2 and later are published under another package name.
   const tool = name === 'yarn' && !isYarn1(version) ? '@yarnpkg/cli-dist' : name;
   return [`npm install --prefix .ace/tools ${tool}@${version}`];
 }
 
 const isYarn1 = (version = ''): boolean => /^[01](\.|$)/.test(version);
 
-/** `build` needs the development packages, which are removed after it. Tools leave these out by default where an app has the variable NODE_ENV. */
+/** `build` needs the dev dependencies, which are pruned afterwards. They are requested explicitly, because NODE_ENV makes tools omit them. */
 function installSteps({ name, version }: Tool, isLocked: boolean, build: readonly string[]): string[] {
   const hasBuild = build.length > 0;
   const locked = (option: string): string => (isLocked ? ` ${option}` : '');

@@ -1,15 +1,15 @@
 /**
- * A Procfile has a line `<name>: <command>` for each process of an app. The command is a line for the shell, so it may have variables before it and a comment
- * after it. A line that says something else is refused: if it were skipped, the app would lack a process and nobody would know.
+ * A Procfile has a line `<name>: <command>` for each process of an app. A shell runs the command, so it may have variable assignments and a trailing
+ * comment. Any other line is rejected: skipping it would silently leave the app without a process.
  */
 export interface Procfile {
-  /** Runs once for each new version, before that gets requests. */
+  /** Command that runs once for each new version, before the version gets requests. */
   release?: string;
-  /** Commands by role, also that of `web` if the file has one. */
+  /** Commands by role, including `web` if the file has it. */
   processes: Readonly<Record<string, string>>;
 }
 
-/** The name as Windows and some editors leave it. */
+/** Ignores case and accepts `.txt`, which Windows and some editors append. */
 export const PROCFILE_NAME = /^procfile(\.txt)?$/i;
 
 /** @throws Error that names the line */
@@ -17,7 +17,7 @@ export function parseProcfile(text: string): Procfile {
   const found = new Map<string, string>();
   for (const { number, line } of linesOf(text)) {
     const [, name = '', command = ''] = /^([A-Za-z0-9][\w-]{0,39})\s*:\s*(.+)$/.exec(line) ?? [];
-    // Roles are parts of host names.
+    // Role names become parts of host names.
     const role = name.toLowerCase().replaceAll('_', '-');
     const problem = command === '' ? problemOfLine(line) : found.has(role) ? `there is a process ${role} above` : problemOf(command);
     if (problem) throw new Error(`line ${number}, \`${line}\`: ${problem}`);
@@ -27,9 +27,9 @@ export function parseProcfile(text: string): Procfile {
   return { ...(release === undefined ? {} : { release }), processes };
 }
 
-/** Without comments and empty lines. A line that ends with a backslash goes on in the next one. */
+/** Drops comments and empty lines, and joins a line that ends with a backslash to the next. */
 function linesOf(text: string): { number: number; line: string }[] {
-  // Word processors and web pages write spaces that a shell takes for letters.
+  // Word processors and web pages produce Unicode spaces, which a shell does not treat as whitespace.
   const plain = text.replaceAll(/[\u00a0\u2000-\u200a\u3000]/g, ' ').replaceAll('\u200b', '');
   const lines: { number: number; line: string }[] = [];
   let goesOn = false;
@@ -48,7 +48,7 @@ function problemOfLine(line: string): string {
   return /^[\w-]+\s*：/.test(line) ? '： must be written :' : 'this is no process with its command, such as "web: node server.js"';
 }
 
-/** What a shell would understand in another way than the author. */
+/** Finds mistakes that a shell would silently misread, such as typographic quotes. */
 function problemOf(command: string): string | undefined {
   const unquoted = command.replaceAll(/"(?:\\.|[^"\\])*"|'[^']*'/g, '');
   if (unquoted === '' && /\s/.test(command)) return 'leave out the quotes, or the shell looks for one program of this name';

@@ -11,7 +11,7 @@ export interface PythonApp {
   start?: string;
 }
 
-/** Otherwise it accepts connections, and so counts as healthy, before the app is loaded. */
+/** Without `--preload`, gunicorn accepts connections, and so counts as healthy, before the app is loaded. */
 const GUNICORN = 'gunicorn --preload';
 
 /** `NAME = Flask(…)`, also with a type or as `flask.Flask(…)`. */
@@ -42,7 +42,7 @@ export function pythonApp(source: AppSource): PythonApp | undefined {
 interface Found {
   framework: NonNullable<PythonApp['framework']>;
   start: string;
-  /** The framework and its server. They are installed also if the requirements don't name them. */
+  /** The framework and its server. They are installed even if the requirements omit them. */
   needs: string[];
 }
 
@@ -51,7 +51,7 @@ function djangoApp(paths: readonly string[]): Found | undefined {
   return wsgi ? { framework: 'Django', start: `${GUNICORN} ${moduleOf(wsgi)}`, needs: ['django', 'gunicorn'] } : undefined;
 }
 
-/** The first file that creates the application object, the usual names and those near the top first. */
+/** Finds the first file that creates the application object, preferring shallow paths and then conventional names. */
 function objectIn(texts: AppSource['texts']): Found | undefined {
   const rank = (path: string): number => path.split('/').length * 100 + PYTHON_ENTRIES.indexOf(/(\w+)\.py$/.exec(path)![1]!);
   const files = Object.keys(texts)

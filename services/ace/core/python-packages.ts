@@ -1,22 +1,22 @@
 /**
- * How the packages of a Python app are installed. pip installs them all, because only pip can put them into a directory that works on every node. For a project of
- * Poetry, uv or Pipenv, that tool writes the requirements first, with the versions of its lock file.
+ * The commands that install a Python app's packages. pip installs them all, because only pip can put them into a relocatable directory. For a Poetry,
+ * uv or Pipenv project, that tool first exports its lock file as requirements.
  */
 import type { AppSource } from './app-source.ts';
 
 export interface PythonPackages {
-  /** Lines for the shell. */
+  /** Shell commands. */
   build: string[];
   notes: string[];
 }
 
-/** Modules are installed here, because a virtual environment has absolute paths and works only where it was made. */
+/** Install target. A virtual environment would not do: it has absolute paths and works only where it was created. */
 const MODULES = '.ace/python';
-/** Python compiles modules when it first loads them. To do it here would double the number of files. */
+/** Python compiles modules on first import. Compiling here would double the number of files. */
 const PIP = 'python3 -m pip install --no-compile --no-warn-script-location --target';
 const WRITTEN = '.ace/requirements.txt';
 
-/** Where people who have one file for each purpose keep those of the running app. */
+/** Conventional locations of the production requirements, in order of precedence. */
 const REQUIREMENTS = ['requirements.txt', 'requirements/production.txt', 'requirements/prod.txt', 'requirements/base.txt'];
 /** Files of other tools, which pip can't read. */
 const UNREAD = /^(?:environment\.ya?ml|conda-lock\.yml|pixi\.toml|pylock\.toml|setup\.cfg)$/;
@@ -37,15 +37,15 @@ export function pythonPackages(source: AppSource): PythonPackages {
 }
 
 interface Requirements {
-  /** That names the packages. */
+  /** The file that lists the packages. */
   file: string;
-  /** What writes the requirements from it. */
+  /** Commands that export `file` as a requirements file. */
   write: string[];
-  /** For pip. */
+  /** Arguments for `pip install`. */
   install: string;
 }
 
-/** The first kind that the app has. */
+/** Picks the first supported kind of requirements that the app has. */
 function requirementsOf({ paths, texts }: AppSource): Requirements | undefined {
   const has = (path: string): boolean => paths.includes(path);
   const written = (file: string, write: string[]): Requirements => ({ file, write, install: `-r ${WRITTEN}` });
@@ -66,13 +66,13 @@ function requirementsOf({ paths, texts }: AppSource): Requirements | undefined {
   return has('setup.py') ? { file: 'setup.py', write: [], install: '.' } : undefined;
 }
 
-/** It runs from a directory that is no part of the package. */
+/** Installs a build tool outside the package. */
 const addTool = (names: string): string => `python3 -m pip install --quiet --target "$TMPDIR/tools" ${names}`;
 const TOOL = 'PYTHONPATH="$TMPDIR/tools" python3 -m';
 
 /**
- * The project itself is installed too if the app needs that: to find modules below `src`, or programs that the project defines. Others are found where they are, and
- * many of them can't be installed. So a project that only looks like a package goes on without.
+ * Installs the project itself if the app needs that: for modules below `src`, or for scripts that the project defines. Other projects are imported in
+ * place, and many can't be installed. A failure is tolerated, because a project may only look like a package.
  */
 function itself({ paths, texts }: AppSource): string[] {
   const project = texts['pyproject.toml'] ?? '';

@@ -1,15 +1,15 @@
-/** Which version of Node.js or Python an app asks for. A node may have another one, so the build finds out what can be done, see `runtime/`. */
+/** The Node.js or Python version that an app asks for. If the node has another, the build tries to fetch it; see `runtime/`. */
 import type { AppSource } from './app-source.ts';
 import { objectOf } from './object-of.ts';
 
 export interface WantedVersion {
-  /** For Node.js in the words of npm or nvm, for Python in those of pip. */
+  /** In npm or nvm syntax for Node.js, in pip syntax for Python. */
   version: string;
-  /** The file that says so. */
+  /** The file that specifies the version. */
   file: string;
 }
 
-/** A version that developers choose for their own machines is more exact than the range that a package supports. */
+/** A version that developers pin for their own computers takes precedence over the range that the package supports. */
 export function wantedNode({ texts }: AppSource, document: Record<string, unknown>): WantedVersion | undefined {
   return firstOf([
     ['.nvmrc', firstLine(texts['.nvmrc'])],
@@ -45,7 +45,7 @@ const firstLine = (text = ''): string | undefined =>
 const toolVersion = (texts: AppSource['texts'], tool: string): string | undefined =>
   new RegExp(`^${tool}[ \\t]+(\\S+)`, 'm').exec(texts['.tool-versions'] ?? '')?.[1];
 
-/** `python-3.12`, `3.12.1`. Other names, such as those of virtual environments, say nothing about a version. */
+/** Converts `python-3.12` or `3.12.1` to a pip specifier. Undefined for other names, such as those of virtual environments. */
 function specifierOf(written = ''): string | undefined {
   const [, version, patch] = /^(?:c?python-?)?(3\.\d+(\.\d+)?)$/i.exec(written) ?? [];
   return version && `==${version}${patch ? '' : '.*'}`;

@@ -1,6 +1,6 @@
 /**
- * Services of the cluster have names such as shop.localhost. RFC 6761 wants every name below `localhost` to be this machine, but the resolvers of many systems
- * don't know these names. Node.js loads this file before the app.
+ * Preloaded by Node.js before the app. Resolves service names such as shop.localhost to loopback, as RFC 6761 asks but the resolvers of many systems
+ * don't do.
  */
 const dns = require('node:dns');
 

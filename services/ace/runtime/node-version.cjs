@@ -1,6 +1,6 @@
 /**
- * Gives an app the Node.js that it asks for: `node node-version.cjs VERSION FILE`. A version that this node doesn't have is put into the package. If it can't be
- * had, the build goes on with the one that is there, and says so.
+ * Provides the Node.js version that an app asks for: `node node-version.cjs VERSION FILE`. A version that this node lacks is downloaded into the
+ * package. If that fails, the build prints a notice and uses the installed version.
  */
 const { spawnSync } = require('node:child_process');
 const { existsSync, readdirSync, realpathSync, renameSync, rmSync, symlinkSync } = require('node:fs');
@@ -20,14 +20,14 @@ function isIn(range) {
     .map((directory) => `${directory}/npm`)
     .find(existsSync);
   try {
-    // npm brings the module that knows its ranges.
+    // npm bundles the `semver` module.
     return createRequire(realpathSync(npm))('semver').satisfies(own, range);
   } catch {
     return run('semver@7', '--', '--range', range, own).status === 0;
   }
 }
 
-/** Besides versions and ranges, nvm knows `node`, `lts/*` and the names of long-term versions, such as `lts/iron`. */
+/** Whether the running Node.js satisfies the request. Besides ranges, nvm accepts `node`, `lts/*` and LTS names such as `lts/iron`. */
 function isOwn() {
   const [name, line = '*'] = wanted.toLowerCase().split('/');
   const { lts } = process.release;

@@ -35,23 +35,23 @@ export interface AgentOptions {
   facts: ConstructorParameters<typeof RoleInstance>[2]['facts'];
   nuwa: NuwaClient;
   pangu: PanguClient;
-  /** Called when the instances take more or less of the node than before. */
+  /** Called when the resources that the instances reserve change. */
   onUse?(use: InstancesUse): void;
   log: Logger;
 }
 
-/** The resources that all instances on the node take together. */
+/** Total resources that the node's instances reserve. */
 export interface InstancesUse {
   cpu: number;
   memoryMiB: number;
 }
 
-/** How exact the times of log lines are. */
+/** Interval of log maintenance, and so the resolution of log timestamps. */
 const TEND_LOGS_EVERY_MS = 1_000;
 
 export class Agent implements DayuAgent {
   readonly node: string;
-  /** How many deployments it has been asked for. */
+  /** Number of `deploy` calls so far. */
   deployCount = 0;
   readonly #options: AgentOptions;
   readonly #applications = new Map<string, Application>();
@@ -116,19 +116,19 @@ export class Agent implements DayuAgent {
     return await this.#application(application).observe(control);
   }
 
-  /** What should run on this node, by application. */
+  /** The desired deployment of each application on this node. */
   deployments(): Deployment[] {
     return [...this.#applications.values()].flatMap(({ desired }) => (desired ? [desired] : []));
   }
 
-  /** Returns the surroundings of an instance. Errors: UnknownApplication. */
+  /** Returns the working directory and environment of an instance. Errors: UnknownApplication. */
   async surroundings(application: string, instance: string): Promise<Surroundings> {
     const found = this.#applications.get(application)?.instance(instance);
     if (!found) throw new DayuError('UnknownApplication', `${instance} of ${application} does not run on ${this.node}`);
     return await found.surroundings();
   }
 
-  /** Errors: UnknownApplication. */
+  /** Returns the time and version marks of an instance's log. Errors: UnknownApplication. */
   marksOf(application: string, instance: string): Promise<LogMark[]> {
     return this.#application(application).marksOf(instance);
   }
@@ -171,7 +171,7 @@ export class Agent implements DayuAgent {
       // Without a first value of 0, Prometheus would not see the first restart as an increase.
       this.#metrics.restarts.inc(named, Math.min(past.restarts, 1));
       const onRestart = (): void => this.#metrics.restarts.inc(named);
-      const services = { facts, places, nuwa, pangu, record, onChange, onRestart, log: ofRole };
+      const services: InstanceServices = { facts, places, nuwa, pangu, record, onChange, onRestart, log: ofRole };
       if (Object.keys(deployment.release.descriptor.roles[role]!.ports).length === 0)
         return new RoleInstance(instance, deployment, services, past);
       const entry = new ServiceEntry({
@@ -235,7 +235,7 @@ export class Agent implements DayuAgent {
   }
 }
 
-/** Parses the deployment like it will be parsed when it is read from disk, so that equal deployments compare as equal. */
+/** Normalises a deployment with the schema that also reads it from disk, so that equal deployments compare as equal. */
 function checked(deployment: Deployment): Deployment {
   const parsed = deploymentSchema.safeParse(deployment);
   if (parsed.success) return parsed.data;

@@ -1,6 +1,6 @@
 /**
- * One application on this node. A request first writes the desired deployment to disk, and then waits until `#converge` has made the node match it. So if the
- * agent dies or the request is cancelled at any moment, the node still ends up with the deployment that was written last.
+ * One application on this node. A request first writes the desired deployment to disk, and then waits until `#converge` has made the node match it.
+ * So whenever the agent dies or the request is cancelled, the node still ends up with the deployment that was written last.
  */
 import { rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -54,7 +54,7 @@ export interface ApplicationOptions {
   log: Logger;
 }
 
-/** After a restart of the agent, instances that were stopped have this long to start before they are judged. */
+/** After an agent restart, stopped instances get this long to start again before `observe` evaluates them. */
 const BROUGHT_BACK_MS = 30_000;
 
 export class Application {
@@ -62,11 +62,10 @@ export class Application {
   readonly #options: ApplicationOptions;
   readonly #file: StateFile;
   readonly #orders: Orders;
-  /** The instances of this application, by name. */
   readonly #instances = new Map<string, RoleInstance>();
-  /** Instances that finish their requests while the next instance of the same name runs. */
+  /** Instances that are draining their requests while their successor of the same name runs. */
   readonly #leaving = new Map<string, RoleInstance>();
-  /** Restarts of instances whose process ended while no agent ran, such as with its machine. */
+  /** Restart counts of instances whose process ended while no agent ran, for example in a reboot of the host. */
   readonly #restarts = new Map<string, number>();
   readonly #marks = new Map<string, LogMarks>();
   #state: ApplicationState = { instances: {} };
@@ -98,10 +97,10 @@ export class Application {
       if (life) this.#finish(name, this.#create(name, record.deployment, { life, record, isLeaving: true }));
       else await killLeft(record);
     }
-    this.#converge({ mend: false }).catch((error) => log.error({ error }, 'application.not_converged'));
+    this.#converge({ repair: false }).catch((error) => log.error({ error }, 'application.not_converged'));
   }
 
-  /** What should run; undefined after a removal. */
+  /** The desired deployment; undefined after a removal. */
   get desired(): Deployment | undefined {
     return this.#state.desired;
   }
@@ -114,7 +113,7 @@ export class Application {
     return this.#instances.get(name);
   }
 
-  /** What each instance takes. */
+  /** The resources of each instance. */
   uses(): RoleDescriptor['resources'][] {
     return [...this.#instances.values()].map((instance) => instance.resources);
   }
@@ -133,7 +132,7 @@ export class Application {
         await this.#want({ desired: deployment, previous: left });
       }
       heartbeat(`starting ${application} ${version}`);
-      await orAborted(this.#converge({ mend: true, startedBeforeMs }), given);
+      await orAborted(this.#converge({ repair: true, startedBeforeMs }), given);
       heartbeat(`waiting until ${application} ${version} is healthy`);
       await this.#untilServing(healthyWithinMs, given);
       if (page) await askPages([...this.#instances.values()], { path: page.path, withinMs: healthyWithinMs, signal: given });
@@ -148,7 +147,7 @@ export class Application {
     return this.#orders.run(AbortSignal.any([signal, this.#stopping.signal]), async (given) => {
       heartbeat(`stopping ${this.#options.application}`);
       if (this.#state.desired) await this.#want({ desired: undefined, previous: undefined });
-      await orAborted(this.#converge({ mend: false }), given);
+      await orAborted(this.#converge({ repair: false }), given);
       await orAborted(this.#untilFinished(), given);
       // Keep the logs for later investigation.
       const { releases, run, temporary } = this.places;
@@ -202,7 +201,7 @@ export class Application {
     await Promise.all([...[...this.#instances.values()].map(letGo), this.#untilFinished()]);
   }
 
-  /** Call this every second. */
+  /** Updates the log marks and rotates long logs. Call this every second. */
   async tendLogs(): Promise<void> {
     for (const name of this.#marks.keys()) {
       const end = (await this.marksOf(name)).at(-1)?.end ?? 0;
@@ -215,7 +214,7 @@ export class Application {
     }
   }
 
-  /** They reach up to the present end of the log. */
+  /** Returns the marks of an instance's log, up to its current end. */
   async marksOf(name: string): Promise<LogMark[]> {
     const running = [this.#leaving.get(name), this.#instances.get(name)].flatMap((each) => each?.deployment.release.version ?? []);
     return await (this.#marks.get(name)?.mark(running) ?? readMarks(this.places.log(name)));
@@ -233,18 +232,18 @@ export class Application {
     await this.#converging;
   }
 
-  /** Makes the node match the saved state: stops instances that should not run, then starts missing ones. `mend`: also restarts unhealthy ones. */
-  #converge(how: { mend: boolean; startedBeforeMs?: number }): Promise<void> {
+  /** Makes the node match the saved state: stops unwanted instances, then starts missing ones. `repair`: also restarts unhealthy ones. */
+  #converge(how: { repair: boolean; startedBeforeMs?: number }): Promise<void> {
     const converging = this.#converging.then(async () => {
       const { desired } = this.#state;
-      // An instance stays if only the number of instances changes.
+      // An instance keeps running if only the instance count changes.
       const { instances, ...deployment } = desired ?? {};
       const names = desired ? instanceNames(desired.release.descriptor, instances) : [];
       const old = [...this.#instances.values()].filter(
         (instance) =>
           !names.includes(instance.name) ||
           !isDeepStrictEqual(instance.deployment, deployment) ||
-          (how.mend && instance.isTroubled) ||
+          (how.repair && instance.isTroubled) ||
           instance.startedAtMs < (how.startedBeforeMs ?? 0),
       );
       await Promise.all(
@@ -269,7 +268,7 @@ export class Application {
     return converging;
   }
 
-  /** Lets an instance that has left end when it has answered its requests. Its name is free for the next one. */
+  /** Stops a deregistered instance in the background, once it has answered its requests. Its name is free for the successor. */
   #finish(name: string, instance: RoleInstance): void {
     this.#leaving.set(name, instance);
     const finished = instance.stop(this.#options.hurry).finally(() => this.#leaving.delete(name));

@@ -1,4 +1,4 @@
-/** The part of a gate that asks a new instance for a page. */
+/** Smoke test of a rollout gate: requests a page from each new instance. */
 import { pause } from '../../base/pause.ts';
 import type { Instance } from '../contract.ts';
 import { rolesWithPage } from '../core/rollout.ts';
@@ -9,9 +9,9 @@ const TRIES = 3;
 const PAUSE_MS = 500;
 /** A first request may compile code or fill a cache. */
 const ANSWER_MS = 15_000;
-/** A server that says so may still be starting. */
+/** A server that answers 503 may still be starting. */
 const UNAVAILABLE = 503;
-/** The answer of servers that know no GET. */
+/** Returned by servers that don't support GET. */
 const NOT_IMPLEMENTED = 501;
 
 interface Asking {
@@ -20,7 +20,7 @@ interface Asking {
   signal: AbortSignal;
 }
 
-/** A role with an HTTP check of its own is asked only for a path that somebody chose. Errors: Unhealthy. */
+/** A role with its own HTTP health check is probed only if a path was given explicitly. Errors: Unhealthy. */
 export async function askPages(instances: readonly RoleInstance[], asking: Asking): Promise<void> {
   const ask = async (instance: RoleInstance): Promise<void> => {
     const path = rolesWithPage(instance.deployment.release.descriptor).includes(instance.role) ? asking.path : undefined;
@@ -33,17 +33,17 @@ export async function askPages(instances: readonly RoleInstance[], asking: Askin
 }
 
 /**
- * A path that somebody chose must answer with 200 to 299. Otherwise `/` is asked, and only an error of the server or silence counts: the service may have no such page.
- * @returns the problem
+ * An explicit path must answer with 2xx. Without one, `/` is requested and only a 5xx or no answer is a failure, because the service may have no such
+ * page. @returns the problem, if any
  */
 async function askPage({ application, ports }: Instance, { path, withinMs, signal }: Asking): Promise<string | undefined> {
   const untilMs = performance.now() + withinMs;
-  // Frameworks refuse host names that they don't know, before the app's own code runs.
+  // Frameworks reject unknown host names before the app's own code runs.
   const request = { port: ports.http!, path: path ?? '/', headers: { host: `${application}.localhost` } };
   const isGood = (status: number): boolean =>
     path === undefined ? status < 500 || status === NOT_IMPLEMENTED : status >= 200 && status <= 299;
   for (let tries = 1; ; tries++) {
-    // Node drops a timeout that only `AbortSignal.any` refers to. This one is used again below.
+    // Node garbage-collects a timeout signal that only `AbortSignal.any` refers to. Its use below keeps this one alive.
     const late = AbortSignal.timeout(ANSWER_MS);
     const status = await statusOf({ ...request, signal: AbortSignal.any([signal, late]) }).catch(() => undefined);
     signal.throwIfAborted();

@@ -1,14 +1,14 @@
-/** Some services are parts of Feitian itself, such as the keepers of databases. They run the node's own program, and join the cluster as the node does. */
+/** Built-in services, such as the keepers of databases, are parts of Feitian. They run the node's own program and join the cluster as it does. */
 import { fileURLToPath } from 'node:url';
 import type { RoleConfig } from '../../base/role.ts';
 import { BUILT_IN_CONFIG } from '../contract.ts';
 import type { NodeFacts } from './environment.ts';
 
 const PROGRAM = fileURLToPath(new URL('../../../infra/bin/feitian.mjs', import.meta.url));
-/** Settings of this process. The other variables are passed on, because they say how the machine reaches package indexes and object storage. */
+/** Variables that configure only this process. All others are passed on, because they tell how to reach package indexes and object storage. */
 const OWN_SETTING = /^(FEITIAN_(?!BUILD$|LOG_LEVEL$)|TEMPORAL_|PG|NODE_CHANNEL_)/;
 
-/** `config`: of the agent, with port 0 in `listen`. */
+/** The command and environment of built-in roles. `config`: the agent's own, with port 0 in `listen`. */
 export function builtInOf(config: RoleConfig, own: NodeJS.ProcessEnv): NonNullable<NodeFacts['builtIn']> {
   const { cluster, node, dataDir, listen, nuwa, security, httpTokenFile } = config;
   const metrics = (config.metrics ?? '127.0.0.1:0').replace(/:\d+$/, ':0');

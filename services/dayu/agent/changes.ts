@@ -12,7 +12,7 @@ export class Changes {
   }
 
   /**
-   * Resolves with the first result of `look` that is not undefined. `look` is called at once and after each change, and may throw.
+   * Resolves with the first result of `check` that is not undefined. `check` is called at once and after each change, and may throw.
    *
    * @returns undefined if `withinMs` has passed.
    */

@@ -1,6 +1,6 @@
 /**
- * Copies a volume to Pangu while its instance writes to it. The new files are used by nobody until the caller has recorded the name of the copy, so a copy
- * appears whole or not at all.
+ * Copies a volume to Pangu incrementally while its instance writes to it. The new files are unused until the caller has recorded the name of the
+ * copy, so a copy appears atomically.
  */
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
@@ -20,23 +20,23 @@ import {
 } from '../core/volume-copy.ts';
 import { scanVolume, unlessGone } from './scan-volume.ts';
 
-/** Small files are sent together. */
+/** Writes are batched up to this size, so that small files are sent together. */
 const SEND_BYTES = 4 * 1024 * 1024;
 
 export interface CopyOptions {
   pangu: PanguClient;
-  /** The volume. */
+  /** Local directory of the volume. */
   directory: string;
-  /** The directory of its copies in Pangu. */
+  /** Pangu directory of the volume's copies. */
   to: string;
-  /** The last copy. */
+  /** Manifest of the previous copy. */
   before: Manifest;
   /** The name of the new copy. */
   name: string;
   signal: AbortSignal;
 }
 
-/** `isNew`: there is something to record. Errors: those of the disk and of Pangu, StorageFailed, the signal's reason. */
+/** `isNew`: a new copy was written and must be recorded. Errors: those of the disk and of Pangu, StorageFailed, the signal's reason. */
 export async function copyVolume(options: CopyOptions): Promise<{ manifest: Manifest; isNew: boolean }> {
   const { pangu, directory, to, before, name, signal } = options;
   const beganAtMs = Date.now();
@@ -71,7 +71,7 @@ async function copyEntry(found: FoundEntry, { directory, known, pack, signal }: 
   if (!file) return undefined;
   const blocks: Block[] = [];
   try {
-    // What was added since it was listed is for the next copy.
+    // Bytes appended since the scan are left for the next copy.
     for (let bytes = 0; ; ) {
       signal.throwIfAborted();
       const length = Math.min(BLOCK_BYTES, found.bytes - bytes);

@@ -27,7 +27,7 @@ export interface InstanceFacts {
   tmp: string;
   /** The secrets in plain text. */
   secrets: Readonly<Record<string, string>>;
-  /** Paths by variable. */
+  /** Volume paths by environment variable. */
   volumes: Readonly<Record<string, string>>;
 }
 

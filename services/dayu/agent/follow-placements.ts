@@ -1,8 +1,9 @@
 /**
- * Ends instances that should no longer run, because this node was down or could not be reached when that was decided:
+ * Stops instances that should no longer run, after this node missed the decision because it was down or unreachable:
  *
- * - those that were started elsewhere meanwhile. Only for applications whose nodes Feitian chooses: what a person has placed on a node by name stays there.
- * - those of applications that were stopped.
+ * - instances that were replaced on other nodes meanwhile. This applies only to applications whose nodes Feitian chooses: an application that a user
+ *   placed on a named node stays there.
+ * - instances of applications that were stopped.
  */
 import { systemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
@@ -14,7 +15,7 @@ import { withoutInstances } from '../core/instances.ts';
 import type { Agent } from './agent.ts';
 
 const LOOK_EVERY_MS = 5_000;
-/** Applications that cannot move are only asked for at the start and then rarely, because each question costs the master some queries. */
+/** Applications that cannot move are polled only at startup and then rarely, because each poll costs the master several queries. */
 const LOOK_AT_ALL_EVERY_MS = 60_000;
 const END_MS = 60_000;
 

@@ -12,7 +12,7 @@ export interface HealthContext {
   cwd: string;
   /** The environment of the instance. Only checks by command need it. */
   env(): Promise<Record<string, string>>;
-  /** Is set to the KILL_AFTER_HEADER of each HTTP answer; 0 without one. */
+  /** Output: set to the KILL_AFTER_HEADER of each HTTP response; 0 without that header. */
   killAfterMs?: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The volumes of one instance: takes a set before its process starts, fetches the last copy if the set was used on another node, copies it to Pangu at intervals
- * and when the instance stops, and then lets go of it.
+ * The volumes of one instance. Acquires a volume set before the process starts, restores the last copy if the set was used on another node, copies it
+ * to Pangu periodically and when the instance stops, and then releases it.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
@@ -21,14 +21,14 @@ import { HeldSet, readSet, takeVolumeSet } from './volume-sets.ts';
 
 /** If a volume was taken over while this node was away, its instances are usually stopped within this time. */
 const MOVED_MS = 15_000;
-/** The last copy has what changed since the one before. A node that is stopping has a few seconds for everything. */
+/** Time limits for the final, incremental copy. A stopping node has only a few seconds in total. */
 const LAST_COPY_MS = 10 * 60_000;
 const LAST_COPY_HURRIED_MS = 1_500;
 
 export interface InstanceVolumesOptions {
   application: string;
   role: string;
-  /** Unique on its node. */
+  /** Name of the instance, unique on its node. */
   instance: string;
   volumes: Volumes;
   /** Directory on this node for the volumes of the role. */
@@ -38,7 +38,7 @@ export interface InstanceVolumesOptions {
   pangu: PanguClient;
   /** Called while the instance can't start because of its volumes. */
   onWait(why: string): void;
-  /** Called when another node has taken over the volumes. The process must end, because nothing that it writes is kept. */
+  /** Called when another node has taken over the volumes. The process must end, because its further writes would be lost. */
   onLost(): void;
   log: Logger;
 }
@@ -55,8 +55,8 @@ export class InstanceVolumes {
   }
 
   /**
-   * Makes sure that the instance has its volumes. Does nothing if it has them already. @returns the number of the set. Errors: StorageFailed; those of Nuwa; the
-   * signal's reason.
+   * Acquires and prepares a volume set, unless one is held already. @returns the set's number. Errors: StorageFailed; those of Nuwa; the signal's
+   * reason.
    */
   async open(signal: AbortSignal): Promise<number> {
     if (this.#held && !this.#held.lost.aborted) return this.#held.number;
@@ -73,7 +73,7 @@ export class InstanceVolumes {
       else await this.#directories.mark(held.number, { generation: held.generation, inUse: true });
       for (const volume of Object.keys(this.#options.volumes)) await this.#directories.ensure(held.number, volume);
     } catch (error) {
-      // The files on this node may be newer than the copies. Without any, another node can do as well.
+      // Local files may be newer than the copies, so the set stays bound to this node. Without local files, any node may take it.
       if (isHere) held.leave();
       else await held.release().catch(() => {});
       signal.throwIfAborted();
@@ -84,7 +84,7 @@ export class InstanceVolumes {
     return held.number;
   }
 
-  /** Takes the set back for a process that an earlier agent has started with it, and that goes on whether Nuwa answers or not. */
+  /** Reacquires the set of an adopted process. That process keeps running whether or not Nuwa answers, so this retries. */
   async resume(number: number, signal: AbortSignal): Promise<void> {
     if (this.#held) return;
     const { nuwa, application, role, node, instance, log } = this.#options;
@@ -115,7 +115,7 @@ export class InstanceVolumes {
     return Object.fromEntries(Object.keys(volumes).map((name) => [`VOLUME_${name.toUpperCase()}`, this.#directories.pathOf(number, name)]));
   }
 
-  /** Copies the volumes once more, after the process has ended. Then another node may take them, unless this one is only stopping for a while. */
+  /** Makes a final copy after the process has ended. Then releases the set for other nodes, unless this node is only stopping temporarily. */
   async close(hurry: AbortSignal): Promise<void> {
     const { log } = this.#options;
     const held = this.#held;
@@ -141,7 +141,7 @@ export class InstanceVolumes {
     }
   }
 
-  /** Directories whose set has since been used on another node, or was removed. */
+  /** Removes or sets aside local directories whose set has since been used on another node. */
   async #leaveOutdated(signal: AbortSignal): Promise<void> {
     const { nuwa, application, role, node, onWait, log } = this.#options;
     let movedTo: string | undefined;

@@ -1,6 +1,6 @@
 /**
- * One instance: a role of one deployment on this node, from its first start until it is stopped. It is restarted when it ends, its health is checked, and it
- * is registered in Nuwa only while it is healthy. core/instance-state.ts defines the states, and `#step` is the only place that changes them.
+ * One instance: a role of one deployment on this node, from its first start until it is stopped. It is restarted when it ends, its health is checked,
+ * and it is registered in Nuwa only while it is healthy. core/instance-state.ts defines the states, and only `#step` changes them.
  */
 
 import { mkdir, rm } from 'node:fs/promises';
@@ -39,12 +39,9 @@ const RESTART = { firstMs: 500, maxMs: 30_000 };
 const LIVED_MS = 60_000;
 /** Limit for removing an instance from Nuwa. If Nuwa is down longer than a session lasts, the entry expires anyway. */
 const LEAVE_MS = 5_000;
-/**
- * Requests that came before an instance left the list have at least this long before SIGTERM, because most web servers cut them then. Many clients and proxies
- * wait no longer.
- */
+/** Minimum time for in-flight requests before SIGTERM, at which most web servers abort them. Many clients and proxies wait no longer. */
 const REQUESTS_MS_MIN = 30_000;
-/** Shorter limits for a Tubo that is stopping, which has ten seconds in all. */
+/** Shorter limits for when Tubo is shutting down, which has ten seconds in total. */
 const HURRIED = { leaveMs: 1_000, drainMs: 500, graceMs: 4_000 };
 
 export interface InstanceServices {
@@ -64,7 +61,7 @@ export interface InstanceServices {
 export interface InstanceName {
   name: string;
   role: string;
-  /** The name of its temporary directory. */
+  /** Name of the instance's temporary directory. */
   tmp: string;
 }
 
@@ -72,15 +69,15 @@ export interface Adopted {
   life: Life;
   /** The record of the instance, as it was saved. */
   record: InstanceRecord;
-  /** It has left Nuwa, and only finishes its requests. */
+  /** The instance is deregistered from Nuwa and only drains its requests. */
   isLeaving?: boolean;
 }
 
-/** What the agent before has left of an instance. */
+/** State of an instance inherited from the previous agent. */
 export interface Past {
   /** A process that still runs. */
   adopted?: Adopted | undefined;
-  /** If its process has ended: its restarts, with this one. */
+  /** If the process has ended: the restart count, including this restart. */
   restarts: number;
 }
 
@@ -95,7 +92,7 @@ export class RoleInstance {
   readonly role: string;
   readonly deployment: Deployment;
   readonly descriptor: RoleDescriptor;
-  /** How often the process has ended by itself since this agent knows it. */
+  /** Number of times that the process has exited unasked under this agent. */
   ends = 0;
   readonly #services: InstanceServices;
   readonly #ending = new AbortController();
@@ -105,12 +102,12 @@ export class RoleInstance {
   #isPrimary = false;
   #tail = '';
   #life: Life | undefined;
-  /** Settled unless a process is being started at this moment. */
+  /** Pending while a process is being started. */
   #beginning: Promise<unknown> = Promise.resolve();
   #left: Promise<void> | undefined;
-  /** Whether it was in Nuwa when it was to end, so that callers must notice. */
+  /** Whether the instance was registered in Nuwa when its stop began, so that callers need time to notice. */
   #wasFound = false;
-  /** Whether routers may wait for its answers then, and can say so. */
+  /** Whether routers may still have requests in flight to the stopping instance, and can report them through Nuwa. */
   #mayHaveRequests = false;
   #writing: Promise<void> = Promise.resolve();
   readonly #supervision: Promise<void>;
@@ -145,8 +142,8 @@ export class RoleInstance {
   }
 
   /**
-   * Whether other instances may start while this one finishes its requests. Otherwise everybody would wait for a slow request. Volumes and fixed ports belong
-   * to one process at a time, and a process without ports may be one that works alone.
+   * Whether a successor may start while this instance drains, so that one slow request does not hold up all others. Volumes and fixed ports belong to
+   * one process at a time, and a process without ports may be a singleton.
    */
   get canOverlap(): boolean {
     const ports = Object.values(this.descriptor.ports);
@@ -154,7 +151,7 @@ export class RoleInstance {
     return hasServed && ports.length > 0 && ports.every((port) => port === 0) && !this.#volumes;
   }
 
-  /** The name of its temporary directory. */
+  /** Name of the instance's temporary directory. */
   get tmp(): string {
     return this.#record.tmp ?? this.name;
   }
@@ -172,7 +169,7 @@ export class RoleInstance {
     return this.state === 'healthy' && (this.#services.entry?.isIn ?? true);
   }
 
-  /** Has a problem, or had one during its start, that only a restart may fix. */
+  /** Whether the instance has failed, is unhealthy or has crashed while starting, so that a redeploy should restart it. */
   get isTroubled(): boolean {
     return this.state === 'failed' || this.state === 'unhealthy' || (this.state === 'starting' && this.#record.restarts > 0);
   }
@@ -201,7 +198,7 @@ export class RoleInstance {
     };
   }
 
-  /** Where its process runs, for other commands. Errors: those of `openSecrets`. */
+  /** The working directory and environment of the process, for running other commands beside it. Errors: those of `openSecrets`. */
   async surroundings(): Promise<Surroundings> {
     return { cwd: this.#services.places.release(this.deployment.release.digest), env: await this.#environment() };
   }
@@ -222,7 +219,8 @@ export class RoleInstance {
   }
 
   /**
-   * Leaves, waits until callers have noticed and their requests are answered, sends SIGTERM, waits, and sends SIGKILL. Resolves when its process group is gone.
+   * Deregisters, waits until callers have noticed and their requests are answered, sends SIGTERM, waits, and sends SIGKILL. Resolves when the process
+   * group is gone.
    */
   stop(hurry: AbortSignal): Promise<void> {
     this.#stopped ??= this.#stop(hurry);
@@ -240,14 +238,14 @@ export class RoleInstance {
 
   async #leave(hurry: AbortSignal): Promise<void> {
     const { entry } = this.#services;
-    // While it still answers, so that it is away only for the copy of what changes from now on.
+    // Copy the volumes while the instance still serves, so that the downtime covers only the copy of later changes.
     if (this.state === 'healthy' && !hurry.aborted) await this.#volumes?.copy(hurry);
     this.#wasFound = entry?.isIn ?? false;
     this.#mayHaveRequests ||= this.canOverlap;
     this.#step({ kind: 'stop' });
     this.#ending.abort();
     await this.#beginning;
-    // If Nuwa is away, nobody learns of the requests.
+    // If Nuwa is unreachable, routers cannot report their in-flight requests.
     if (entry && !(await waitFor(entry.leave({ isEnding: true }), { ms: LEAVE_MS, hurry, hurriedMs: HURRIED.leaveMs })))
       this.#mayHaveRequests = false;
   }
@@ -358,7 +356,7 @@ export class RoleInstance {
     return this.#volumes?.lostWhy ?? tooMuch ?? tooSilent ?? how;
   }
 
-  /** Kills the process if it uses more than `memoryMaxMiB`. @returns how it ended then */
+  /** Kills the process if it uses more than `memoryMaxMiB`. @returns the reason, if it was killed */
   async #limitMemory(life: Life, giveUp: AbortSignal): Promise<string | undefined> {
     const { memoryMaxMiB } = this.descriptor.resources;
     while (memoryMaxMiB !== undefined && !giveUp.aborted) {
@@ -386,12 +384,12 @@ export class RoleInstance {
     return new InstanceVolumes({ ...own, volumes, nuwa, pangu, onWait, onLost, log });
   }
 
-  /** Ends the process at once, because what it writes now is lost, and its callers would not know. */
+  /** Kills the process at once if its volumes were lost, because further writes would vanish without its callers knowing. */
   #endWithoutVolumes(): void {
     if (this.#volumes?.lostWhy !== undefined) void this.#life?.signal('SIGKILL');
   }
 
-  /** @returns how the process ended, if it was killed because of `health.killAfterMs` */
+  /** Runs the health checks. @returns the reason, if the process was killed because of `health.killAfterMs` */
   async #check(life: Life, giveUp: AbortSignal): Promise<string | undefined> {
     const { health, primary } = this.descriptor;
     const cwd = this.#services.places.release(this.deployment.release.digest);

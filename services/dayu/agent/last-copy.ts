@@ -9,8 +9,8 @@ export interface LastCopy {
 }
 
 /**
- * The copy with this name. In a cluster that was restored from a backup, the files may be some seconds older or newer than the record of the volume. Then it is
- * the newest copy that is there.
+ * Reads the volume copy with this name, or else the newest one: in a cluster restored from a backup, the files may be a few seconds older or newer
+ * than the volume's record.
  */
 export async function readCopy(pangu: PanguClient, from: string, name: string): Promise<LastCopy | undefined> {
   try {
@@ -28,7 +28,7 @@ async function read(pangu: PanguClient, from: string, name: string): Promise<Las
   return { name, manifest: manifestSchema.parse(JSON.parse(text)) };
 }
 
-/** Removes the files that neither the last copy needs nor the one before. A backup that is made just now may have that one. */
+/** Removes the files that neither of the last two copies needs. A cluster backup in progress may still refer to the older one. */
 export async function removeOldCopies(pangu: PanguClient, from: string, last: LastCopy, before: LastCopy | undefined): Promise<void> {
   const needed = new Set(
     [last, ...(before ? [before] : [])].flatMap(({ name, manifest }) => [

@@ -1,25 +1,25 @@
 /**
- * Entries in Nuwa that outlive the process that registered them.
+ * Nuwa entries that outlive the process that registered them.
  *
- * An entry normally ends with the session of its process, so that callers leave a lost node within seconds. An agent that stops in good order replaces its
- * entries by others without a session. Nuwa deletes those after a while, unless the next agent takes them back before.
+ * An entry is normally ephemeral, so that callers stop using a lost node within seconds. An agent that shuts down cleanly replaces its entries with
+ * entries that have a TTL. Nuwa expires those, unless the next agent reclaims them first.
  */
 import { hasCode } from '../../base/errors.ts';
 import { type NuwaClient, parseServiceInfo } from '../../nuwa/contract.ts';
 
 type Nuwa = Pick<NuwaClient, 'get' | 'transact'>;
 
-/** Enough for the restart of an agent, also on a busy machine. For so long, callers may be sent to a node that was switched off. */
+/** TTL of a detached entry: enough for an agent restart on a busy host. For this long, callers may be sent to a node that was switched off. */
 const LEFT_MS = 60_000;
 
-/** Does nothing if there is no entry. */
+/** Replaces an ephemeral entry with one that has a TTL. Does nothing if there is no entry. */
 export async function leaveEntry(nuwa: Nuwa, path: string): Promise<void> {
   await replaceEntry(nuwa, path, (value) => ({ value, ttlMs: LEFT_MS }));
 }
 
 /**
- * Leaves the entry of the node's Tubo, because Dayu's masters move services away from a node without one. The problem in it tells FuxiMaster to start no jobs
- * there.
+ * Detaches the entry of the node's Tubo, because Dayu's masters move services away from a node without one. Its `problem` attribute tells FuxiMaster
+ * to start no jobs there.
  */
 export async function leaveNodeEntry(nuwa: Nuwa, path: string): Promise<void> {
   await replaceEntry(nuwa, path, (value) => {
@@ -30,7 +30,7 @@ export async function leaveNodeEntry(nuwa: Nuwa, path: string): Promise<void> {
   });
 }
 
-/** Makes an entry that was left one of this client's session, so that `register` can replace it. So callers always find one. */
+/** Makes a detached entry ephemeral in this client's session, so that `register` can replace it without a gap for callers. */
 export async function takeEntryBack(nuwa: Nuwa, path: string): Promise<void> {
   await replaceEntry(nuwa, path, (value, owner) => (owner === undefined ? { value, ephemeral: true } : undefined));
 }

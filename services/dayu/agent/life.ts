@@ -18,8 +18,8 @@ import type { InstanceRecord } from './state-file.ts';
 
 export interface Life extends ProcessIdentity {
   /**
-   * Resolves with a description of how it ended. The rest of its process group is then gone too: killed if it ended by itself. After SIGTERM, the others may
-   * finish first, such as a server whose shell has ended at once.
+   * Resolves with a description of the exit, once the whole process group is gone. If the main process exited by itself, the rest is killed. After
+   * SIGTERM the rest may finish first, such as a server whose shell exited at once.
    */
   readonly ended: Promise<string>;
   /** Sends a signal to the whole process group. */
@@ -100,7 +100,7 @@ function lifeOf(identity: ProcessIdentity, exit: Promise<string>): Life {
   };
 }
 
-/** Whether a process of the group is running. A zombie has ended, but is a member until its parent notices. */
+/** Whether any process of the group is running. Zombies don't count, although they stay members until they are reaped. */
 async function hasMembers(group: number): Promise<boolean> {
   if (!sendSignal(-group, 0)) return false;
   const members = (await runningProcesses()).filter((each) => each.group === group);
