@@ -18,7 +18,7 @@ export function formatCount(count: number): string {
   return String(count).replace(/\B(?=(\d{3})+(?!\d))/g, ',');
 }
 
-/** Such as `1 file` and `1,234 files`. `many` is for words that do more than take an s. */
+/** Formats a count with its noun, such as `1 file` or `1,234 files`. `many` is for irregular plurals. */
 export const quantity = (count: number, one: string, many = `${one}s`): string => `${formatCount(count)} ${count === 1 ? one : many}`;
 
 const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { dateSchema } from './core/run-fields.ts';
 
 export const FUXI_BACKFILL = 'fuxiBackfill';
-/** Its history has the document once for each of them. */
+/** Limited because the backfill's history contains the job document once per date. */
 export const BACKFILL_DATES_MAX = 1_000;
 
 export const AT_ONCE_MAX = 100;
@@ -15,7 +15,7 @@ export const backfillSchema = z.strictObject({
   job: z.looseObject({ name: z.string() }),
   /** The jobs start in this order. */
   dates: z.array(dateSchema).min(1).max(BACKFILL_DATES_MAX),
-  /** How many run at the same time. */
+  /** Maximum number of jobs that run concurrently. */
   atOnce: z.int().min(1).max(AT_ONCE_MAX).default(1),
 });
 
@@ -24,7 +24,7 @@ export interface BackfillProgress {
   startedAtMs: number;
   dates: number;
   done: number;
-  /** The ids of jobs. */
+  /** Workflow ids of the running jobs. */
   running: string[];
   failed: string[];
 }

@@ -1,4 +1,4 @@
-/** What others use of Fuxi: they sign jobs, and read files as tables, exactly as the SQL of jobs does. */
+/** Fuxi's API for other services: signing jobs, and reading files as tables exactly as SQL tasks do. */
 
 export { compressionOf, PACKING_BYTES, packingOf } from './core/compression.ts';
 export { parseExactly, parseRounded } from './core/duckdb-json.ts';

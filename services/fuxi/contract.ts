@@ -8,9 +8,10 @@ import type { SortOrder } from './core/sort-options.ts';
 export { type TableOptions, tableOptionsSchema } from '../tables/contract.ts';
 
 /**
- * The types and names that workflows, activities, FuxiMaster, Tubo and programs in containers share, and what Tubo answers.
+ * Types and names shared by workflows, activities, FuxiMaster, Tubo and programs in containers, and Tubo's RPC service.
  *
- * - A *job* is a DAG of *tasks*. A task has many *instances*, and each instance is run in one or more *attempts*. *Pipes* carry data between tasks and files.
+ * - A *job* is a DAG of *tasks*. A task has many *instances*, and each instance is run in one or more *attempts*. *Pipes* carry data between tasks
+ *   and files.
  * - A *container* is a share of one node (cpu, memory) that FuxiMaster has granted to one TaskMaster. It runs one attempt at a time.
  * - A *batch* is the list of attempts that one activity runs, one after the other, in one container.
  *
@@ -46,7 +47,7 @@ export const FEITIAN_QUEUE = 'feitian';
 export const tuboQueue = (node: string): string => `tubo:${node}`;
 /** Where jobs keep private files, such as the output of attempts, until results are published. Each workflow run has its own directory. */
 export const JOBS_DIRECTORY = '/.fuxi';
-/** Programs that `feitian job submit` sent, as `<SHA-256>.tgz`. */
+/** Program archives uploaded by `feitian job submit`, as `<SHA-256>.tgz`. */
 export const SENT_PROGRAMS_DIRECTORY = `${JOBS_DIRECTORY}/programs`;
 /** Finished tasks of failed runs, for a retry: each run has a directory, which is removed after `FAILED_KEPT_MS`. */
 export const FAILED_JOBS_DIRECTORY = `${JOBS_DIRECTORY}/failed`;
@@ -57,7 +58,7 @@ export const taskDirectory = (runId: string, task: string): string => `${jobDire
 /** The private directory of one of a task's outputs. */
 export const outputDirectory = (runId: string, task: string, output: number): string =>
   `${taskDirectory(runId, task)}${output === 0 ? '' : `/output-${output}`}`;
-/** Where the instances of a task that reads ranges of keys agree on them. */
+/** The directory in which the instances of a task that reads a range shuffle agree on the range boundaries. */
 export const rangesDirectory = (runId: string, task: string): string => `${taskDirectory(runId, task)}/ranges`;
 /** The private output of one attempt. */
 export const attemptPath = (directory: string, instance: number, attempt: number): string =>
@@ -69,11 +70,11 @@ export const FUXI_MASTER_SERVICE = 'fuxi-master';
 export const TUBO_SERVICE = 'tubo';
 
 /**
- * One Nuwa node for each machine of the cluster, whether it is up or down: `/nodes/<id>`, with the value `{ "rack", "leaving"? }` as JSON.
- * Tubo creates it at its start. It is deleted when the machine is removed from the cluster for good.
+ * One Nuwa node for each node of the cluster, whether it is up or down: `/nodes/<id>`, with the value `{ "rack", "leaving"? }` as JSON. Tubo creates
+ * it at its start. It is deleted when the node is permanently removed from the cluster.
  */
 export const NODES_PATH = '/nodes';
-/** The label of nodes that can run commands in an image, or without network. Tasks that need it ask for it by themselves. */
+/** The label of nodes with a sandbox. Tasks that use an image or disable the network select it automatically. */
 export const FENCED_NODE = { 'feitian.fence': 'on' } as const;
 
 /** Search attributes of jobs and their types. A cluster registers them with Temporal when it starts. */
@@ -115,8 +116,8 @@ export type TableFormat = (typeof TABLE_FORMATS)[number];
 export type InputFormat = RecordFormat | { kind: TableFormat | 'file' };
 
 /**
- * How records get from the instances of one task to those of the next. `hash`: by the hash of their keys. `range`: instance n gets the n-th range of keys.
- * `one-to-one`: instance n gets what instance n wrote, in that order. `broadcast`: each instance gets all records.
+ * How records get from the instances of one task to those of the next. `hash`: by the hash of their keys. `range`: instance n gets the n-th range of
+ * keys. `one-to-one`: instance n gets what instance n wrote, in that order. `broadcast`: each instance gets all records.
  */
 export const SHUFFLES = ['hash', 'range', 'one-to-one', 'broadcast'] as const;
 export type Shuffle = (typeof SHUFFLES)[number];
@@ -138,12 +139,12 @@ export type TaskInput =
    */
   | { kind: 'shuffle'; from: ShuffleSource[]; ranges?: { directory: string; count: number } };
 
-/** Inputs that each instance reads whole, by name. Their splits have one instance. */
+/** Inputs that each instance reads in full, by name. Their splits are planned as for a single instance. */
 export type SideInputs = Record<string, TaskInput & { kind: 'files' }>;
 
 export type TaskOutput = { kind: 'none' } | OneOutput | { kind: 'several'; outputs: OneOutput[] };
 
-/** A task with several outputs writes all its records to each of them. Files to publish come first. */
+/** Lists the outputs of a task. Each output gets all of the task's records. The output to be published comes first. */
 export function outputsOf<One>(
   output: { kind: 'none' } | { kind: 'several'; outputs: One[] } | (One & { kind: 'shuffle' | 'files' }),
 ): One[] {
@@ -158,10 +159,10 @@ export type OneOutput =
    * program's `combine` is not used. `verbatim`: a command reads them `one-to-one`, so a line keeps a `\r` or a tab at its end.
    */
   | { kind: 'shuffle'; directory: string; partitions: number; by?: Shuffle; asIs?: true; verbatim?: true }
-  /** One file per attempt at `attemptPath(directory, …)`, published when the job is done. `format`: of a table that SQL writes. @default lines */
+  /** One file per attempt at `attemptPath(directory, …)`, published when the job is done. `format`: the table format that SQL writes. @default lines */
   | { kind: 'files'; directory: string; format?: TableFormat };
 
-/** The Pangu path of a JSON file of type `SplitsFile`. A short list is given itself, which saves writing and reading a file. */
+/** The Pangu path of a JSON file of type `SplitsFile`. A short list is passed inline, which saves writing and reading a file. */
 export type Splits = string | SplitsFile;
 
 /** Ranges are `[file index, offset, length]`. A record belongs to the range that contains its first byte. Only with the format `file`, a range can be empty. */
@@ -171,7 +172,7 @@ export interface SplitsFile {
   versions?: string[];
   /** The name of each file below the destination, for the operator `copy`. */
   names?: string[];
-  /** Tells runners of earlier versions to decompress. Others look at the first bytes of each file. */
+  /** Tells runners of earlier versions to decompress. Current runners detect compression from each file's first bytes. */
   decompress?: boolean;
   /** How the files are read as a table. Absent in plans of older versions, and for other formats. */
   table?: TableReading;
@@ -237,7 +238,7 @@ export interface BatchRequest {
   program: Program;
   /** Pangu path of a `.tgz`, unpacked in the attempts' working directory. */
   package?: string;
-  /** The same for a task without `package`, with the files of the program directories beside it. */
+  /** Like `package`, for a task without one: the files uploaded with the job. The files of the program directories are added. */
   programs?: string;
   /** Pangu path of a tar with the root file system that the command runs in. */
   image?: string;
@@ -375,9 +376,9 @@ export interface TaskProgress {
   lostMs?: number;
   startedAtMs?: number;
   finishedAtMs?: number;
-  /** Set while no node of the cluster is large enough for the task: what it needs. */
+  /** Describes what the task needs, while no node of the cluster is large enough for it. */
   waits?: string;
-  /** Set if just this task is paused. */
+  /** Set if this task is paused individually. */
   paused?: true;
 }
 
@@ -389,13 +390,13 @@ export interface EarlierRun {
 /** Answer of the query `progress`. */
 export interface JobProgress {
   name: string;
-  /** What people should know: how files were read as tables, and what was guessed. Each begins with the name of its task. */
+  /** Notes for the user, such as how files were read as tables and what was inferred. Each begins with its task's name. */
   notes?: string[];
-  /** The local time for which it runs, if its document has dates. */
+  /** The local time that the job runs for, if its document uses dates. */
   date?: string;
-  /** What it waits for in the phase `waiting`. */
+  /** The jobs and files that are still missing, in the phase `waiting`. */
   waitsFor?: string[];
-  /** The runs after which it has started. */
+  /** The earlier runs that this job waited for. */
   after?: EarlierRun[];
   phase: JobPhase;
   paused: boolean;

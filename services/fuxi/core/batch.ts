@@ -19,6 +19,6 @@ export interface RunningBatch extends Batch {
   open: Attempt[];
   /** When the first attempt of `open` started, as far as the TaskMaster knows. */
   openSinceMs: number;
-  /** Only the first attempt of `open` is left in the batch. */
+  /** Set once the batch has been reduced to the first attempt of `open`. */
   alone: boolean;
 }

@@ -6,20 +6,20 @@ import { estimateOf, type Timings } from './timings.ts';
  * an even share of the waiting instances, unless it would last less than BATCH_MS_MIN (guided self-scheduling, Polychronopoulos and Kuck 1987).
  */
 const BATCH_TARGET_MS = 2_000;
-/** The longest planned duration of a batch. It leaves room for two instances of a second. */
+/** The longest planned duration of a batch. Enough for two instances of one second each. */
 const BATCH_MS_MAX = 2_500;
 /** A shorter batch costs more than the idle containers that it avoids. */
 const BATCH_MS_MIN = 100;
 /** When a batch has run this long, its attempts that have not started are returned to the TaskMaster. */
 export const BATCH_BUDGET_MS = 3_000;
-/** The most instances of a batch that lasts longer. */
+/** Maximum number of instances in a batch that lasts longer than BATCH_MS_MIN. */
 const SHARE_MAX = 200;
 /** Keeps one activity's input and result well below Temporal's payload limits. */
 export const BATCH_INSTANCES_MAX = 500;
 
 /**
- * The size of the next batch. `waiting` has the input bytes of the waiting instances, in the order in which they would run. `isCurrent`: false for a task that an
- * older version started. Its batches are smaller at the end, and larger at the start. It is called only if that makes a difference.
+ * The size of the next batch. `waiting` has the input bytes of the waiting instances, in running order. `isCurrent` returns false for a task that an
+ * older version started, whose batches are larger at the start and smaller at the end. It is called only if the answer affects the result.
  */
 export function batchSize(waiting: readonly number[], containers: number, timings: Timings, isCurrent: () => boolean = () => true): number {
   const share = Math.min(SHARE_MAX, Math.max(1, Math.ceil(waiting.length / (2 * Math.max(1, containers)))));
@@ -28,7 +28,7 @@ export function batchSize(waiting: readonly number[], containers: number, timing
   const expectedMs = estimateOf(timings);
   let ms = 0;
   for (let size = 0; size < most; size++) {
-    // Nothing is known of the time yet. A second long instance would wait here, although another container could run it.
+    // No durations are known yet, so run one instance: a second long one would queue here although another container could run it.
     if (size === 1 && isFirst && (share === 1 || isCurrent())) return 1;
     if (size >= share && (ms >= BATCH_MS_MIN || !isCurrent())) return size;
     ms += expectedMs(waiting[size]!);

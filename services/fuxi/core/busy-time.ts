@@ -1,4 +1,4 @@
-/** How long the containers of each task were at work, as far as its reports tell. Attempts that are killed have no result with their own time. */
+/** Accumulates the busy container time of each task from its progress reports, because killed attempts report no duration. */
 export class BusyTime {
   /** By task and shard. */
   readonly #tasks = new Map<string, Map<number, { ms: number; containers: number; sinceMs: number }>>();

@@ -16,12 +16,12 @@ export function equalBytes(a: Uint8Array, aStart: number, aEnd: number, b: Uint8
   return true;
 }
 
-/** Beyond this, a native copy is faster, although it needs a view. */
+/** Above this length, a native copy is faster, although it needs a subarray. */
 const COPY_BYTES_MAX = 512;
 
 /**
- * Copies a range. Records are short, and for them the call of a native copy costs more than the copy. Four bytes at a time are twice as fast as one. The views
- * for that are kept, because many records in a row are copied between the same two buffers.
+ * Copies a byte range. For short records, calling a native copy costs more than copying, and four bytes at a time are twice as fast as one. The
+ * DataViews are cached, because many consecutive records are copied between the same two buffers.
  */
 export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): number {
   const length = end - start;
@@ -84,10 +84,10 @@ export function parseDecimal(bytes: Uint8Array, start: number, end: number): num
 
 const NEWLINE = 0x0a;
 
-/** Below this, a view costs more than it saves. */
+/** Below this length, creating an Int32Array costs more than it saves. */
 const WORDS_BYTES_MIN = 256;
 
-/** Looks at four bytes at a time, which takes half the time. */
+/** Counts newlines four bytes at a time (SWAR), which halves the time. */
 export function countNewlines(bytes: Uint8Array, start: number, end: number): number {
   let count = 0;
   let at = start;

@@ -1,12 +1,12 @@
 /**
- * Makes a footer of a Parquet file that names only some of its row groups, so that a reader knows no others. The places in a footer count from the beginning of the
- * file. So only the list of groups and the number of rows change, and nearly all else is copied as it is.
+ * Builds a Parquet footer that lists only some of a file's row groups, so that a reader sees no others. Offsets in a footer are absolute, so only the
+ * list of groups and the row count change, and nearly everything else is copied unchanged.
  */
 import { long, structsHead, withTail } from './parquet.ts';
 import { type ParquetFooter, type RowGroup, readRowGroup } from './parquet-footer.ts';
 import type { Place } from './thrift-reader.ts';
 
-/** Row groups that follow each other: the first, and how many. */
+/** A range of consecutive row groups. */
 export type GroupRange = readonly [first: number, count: number];
 
 export function chooseRowGroups({ description, rows, groupList, groups }: ParquetFooter, [first, count]: GroupRange): Uint8Array {
@@ -24,7 +24,7 @@ export function chooseRowGroups({ description, rows, groupList, groups }: Parque
 
 const NOWHERE = Buffer.from(long(0).bytes);
 
-/** They are not fetched: not every writer tells their length, and one that is only there in part would hide rows. */
+/** Zeroes the Bloom filter offsets. The filters are not fetched: not every writer records their length, and a partial one hides rows. */
 function withoutBloomFilters(description: Buffer, { start, end }: Place, { chunks }: RowGroup): Buffer[] {
   const parts: Buffer[] = [];
   let at = start;

@@ -1,13 +1,13 @@
 /**
- * Turns the sort keys of a record into one key, so that comparing such keys byte by byte orders the records as wanted. Everything after this, from sorting to
- * merging, compares bytes and knows nothing of columns or numbers.
+ * Encodes the sort keys of a record as one normalized key, whose bytewise order is the requested order. Sorting and merging then only compare bytes,
+ * and know nothing about columns or numbers.
  *
- * - text:        its bytes, with 0 written as 0 1, then 0 0, so that the next key begins only where this one has ended in both records
- * - text, last:  its bytes
- * - number:      sign, number of digits before the point, digits, 0. A negative number has all of this inverted, except for the sign
- * - descending:  all bytes inverted
+ * - text: its bytes, with 0 escaped as 0 1, then the terminator 0 0, so that a prefix sorts before a longer text
+ * - text as the last key: its bytes
+ * - number: sign, count of digits before the decimal point, digits, 0. For a negative number, all but the sign is inverted
+ * - descending: all bytes inverted
  *
- * A number is what `sort -n` takes for one: after spaces, a minus sign, digits and a point. It can have any length. Anything else counts as 0.
+ * Numbers are parsed as by `sort -n`: spaces, a minus sign, digits and a decimal point, of any length. Anything else counts as 0.
  */
 import { copyBytes } from './bytes.ts';
 import { allocate, copied } from './memory.ts';
@@ -17,8 +17,8 @@ const [TAB, SPACE, MINUS, POINT, ZERO, NINE] = [0x09, 0x20, 0x2d, 0x2e, 0x30, 0x
 const [NEGATIVE, NOTHING, POSITIVE] = [0, 1, 2];
 
 /**
- * How many of its first bytes are the key of a record, if it is as simple as that; infinite for the whole record. Records are then stored as key and rest,
- * and not as key and record.
+ * If the sort key is simply a prefix of the record, returns its length (Infinity for the whole record). Records are then stored as key and remainder,
+ * which avoids storing the key twice.
  */
 export function prefixLength({ keys }: SortOrder): number | undefined {
   const [key, ...more] = keys;
@@ -27,7 +27,7 @@ export function prefixLength({ keys }: SortOrder): number | undefined {
 }
 
 export class KeyMaker {
-  /** The key that was made last is at the beginning of this. */
+  /** Reused buffer that starts with the most recent key. */
   bytes: Uint8Array = allocate(256);
   readonly #order: SortOrder;
   readonly #separator: number;
@@ -57,7 +57,7 @@ export class KeyMaker {
     return at;
   }
 
-  /** Sets the range of a key. It is empty if the record is too short, or has too few columns. */
+  /** Sets `#from` and `#to` to the byte range of a key. It is empty if the record is too short, or has too few columns. */
   #find({ column, start: skipped, length }: SortKey, record: Uint8Array, start: number, end: number): void {
     let from = start;
     let to = end;
@@ -97,7 +97,7 @@ function writeNumber(from: Uint8Array, start: number, end: number, to: Uint8Arra
   const whole = i;
   i = endOfDigits(from, i, end);
   const point = i;
-  // Zeros at the end of a fraction mean nothing.
+  // Trailing zeros of the fraction are insignificant.
   let fractionEnd = i < end && from[i] === POINT ? endOfDigits(from, i + 1, end) : point;
   while (fractionEnd > point + 1 && from[fractionEnd - 1] === ZERO) fractionEnd--;
   if (point === whole && fractionEnd <= point + 1) {
@@ -119,7 +119,7 @@ function endOfDigits(bytes: Uint8Array, start: number, end: number): number {
   return at;
 }
 
-/** One byte, or 255 and four bytes. Longer lengths are larger. */
+/** Writes a length in an order-preserving encoding: one byte, or 255 followed by four big-endian bytes. */
 function writeLength(length: number, to: Uint8Array, at: number): number {
   if (length < 255) {
     to[at] = length;

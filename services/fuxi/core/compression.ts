@@ -1,29 +1,29 @@
 /**
- * How a file is packed. Its name tells the planner which files can't be cut, before any of them is read. Its first bytes tell readers how it is really packed,
- * because names can be wrong.
+ * Detects how a file is compressed. The planner uses the file extension to tell which files can't be split, without reading them. Readers use the
+ * magic bytes, because extensions can be wrong.
  */
 import { textStart } from './text-start.ts';
 
 export type Compression = 'gzip' | 'zstd' | 'bzip2';
 
 const BY_ENDING: Readonly<Record<string, Compression>> = { gz: 'gzip', zst: 'zstd', bz2: 'bzip2' };
-/** Some of them have no first bytes of their own, such as what Hadoop calls `.snappy`. */
+/** Extensions of compressed files. Some of these formats have no magic bytes, such as Hadoop's `.snappy`. */
 const PACKED_NAME = /\.(gz|zst|bz2|xz|zip|7z|rar|lz4|lzo|lzma|snappy|sz|br|z|tar|tgz)$/i;
 
 export function compressionOf(path: string): Compression | undefined {
   return BY_ENDING[path.slice(path.lastIndexOf('.') + 1).toLowerCase()];
 }
 
-/** `other`: jobs can't make text of it. */
+/** A detected compression or binary format. `other` is one that jobs can't read as text; `todo` is advice for the user. */
 export type Packing = { kind: Compression } | { kind: 'other'; what: string; todo: string };
 
 const CONVERT = 'convert it to text or Parquet first';
 const UNPACK = 'unpack it first, or give a command the whole file with "format": "file"';
 
-/** The first bytes of each format in hexadecimal. No text begins like these. */
+/** Magic bytes of each format, in hexadecimal. No text begins with these. */
 const BY_START: readonly [RegExp, Packing][] = [
   [/^1f8b08/, { kind: 'gzip' }],
-  // The second begins a frame to skip, as in the files of parallel compressors.
+  // The second alternative is a skippable frame, which parallel compressors write first.
   [/^(28b52ffd|5.2a4d18)/, { kind: 'zstd' }],
   [/^fd377a585a00/, other('packed with xz')],
   [/^5d0000/, other('packed with lzma')],
@@ -38,17 +38,17 @@ const BY_START: readonly [RegExp, Packing][] = [
   [/^4f626a01/, other('an Avro file', CONVERT)],
   [/^53455106/, other('a SequenceFile of Hadoop', CONVERT)],
 ];
-/** A text can begin like these, but it has no control characters behind. */
+/** Magic bytes that are printable, so they count only if the file also has control characters. */
 const BY_LETTERS: readonly [RegExp, Packing][] = [
   [/^425a683[1-9](314159265359|177245385090)/, { kind: 'bzip2' }],
   [/^50415231/, other('a Parquet file', 'a query reads it with "format": "parquet"')],
   [/^4f5243/, other('an ORC file', CONVERT)],
 ];
 
-/** Enough to recognise all of them. A tar archive has the longest start. */
+/** Number of leading bytes needed to detect every format. The tar header is the longest. */
 export const PACKING_BYTES = 512;
 
-/** `start`: the first `PACKING_BYTES` of the file, or all if it is shorter. @returns undefined for a text */
+/** Detects the format from `start`, the first `PACKING_BYTES` of the file (or all of it). @returns undefined for text */
 export function packingOf(path: string, start: Uint8Array): Packing | undefined {
   const bytes = Buffer.from(start.subarray(0, PACKING_BYTES));
   const hex = bytes.toString('hex', 0, 16);
@@ -65,10 +65,10 @@ function other(what: string, todo = UNPACK): Packing {
   return { kind: 'other', what, todo };
 }
 
-/** Control characters that no text has. White space, colours, a bell, separators such as \x01 and the end mark of DOS are left out. */
+/** Detects control characters that do not occur in text. Whitespace, ESC, BEL, separators such as \x01, and DOS's EOF are allowed. */
 const hasControls = (bytes: Uint8Array): boolean => bytes.some((byte) => byte === 0 || (byte > 3 && byte < 7) || (byte > 13 && byte < 26));
 
-/** The header of the first file has a sum of its bytes, in which the place of the sum counts as spaces. */
+/** Verifies the checksum of the first tar header, in which the checksum field itself counts as spaces. */
 function isTar(bytes: Buffer): boolean {
   const [place, length] = [148, 8];
   const written = /^ *([0-7]+)[\0 ]/.exec(bytes.toString('latin1', place, place + length))?.[1];

@@ -18,7 +18,7 @@ export interface WantsView {
   nowMs: number;
   busy: number;
   idle: Container[];
-  /** Idle ones that others need. */
+  /** Idle containers that must be released because other tasks need them. */
   leaving?: Container[];
   /** Attempts that could start now if there were containers. */
   startable: number;
@@ -39,7 +39,7 @@ export class ContainerWants {
     this.#told = undefined;
   }
 
-  /** FuxiMaster has the last exchange. It asks for another one if it restarts, so there is no need to repeat this one. */
+  /** Call when FuxiMaster has received the last exchange. It need not be repeated, because FuxiMaster asks again after a restart. */
   heard(): void {
     if (this.#told) this.#told.heard = true;
   }

@@ -1,4 +1,4 @@
-/** The operator `copy` copies whole files to a directory, under the names that they have below their source. */
+/** The operator `copy` copies whole files to a directory, keeping their paths relative to the source. */
 import type { CopyProgram } from '../contract.ts';
 import type { Job, Task } from './document.ts';
 import { isShared } from './shared-path.ts';
@@ -10,7 +10,7 @@ export function parseCopy(options: object | undefined, at: string, refuse: Refus
   return { operator: 'copy', to: '', overwrite: false };
 }
 
-/** Call when the input and the output of the task are known. Its files appear one by one, so the job has no output to publish for it. */
+/** Completes a copy task once its pipes are connected. Its files appear one by one, so the job has no output to publish for it. */
 export function completeCopy(task: Task, program: CopyProgram, refuse: Refuse): Task {
   const { name, input, output } = task;
   if (input.kind !== 'files' || output.kind !== 'files') {
@@ -29,14 +29,14 @@ export function completeCopy(task: Task, program: CopyProgram, refuse: Refuse): 
   };
 }
 
-/** Destinations outside Pangu, where a job has private files too. */
+/** The copy destinations outside Pangu. The job keeps private staging files there too. */
 export function sharedCopies({ tasks }: Job): string[] {
   return Object.values(tasks).flatMap(({ program }) =>
     'operator' in program && program.operator === 'copy' && isShared(program.to) ? [program.to] : [],
   );
 }
 
-/** The name of a file in the copy: its path below the directory that the pattern names, or below the last one before a wildcard. */
+/** The name of a file in the copy: its path relative to the directory that the pattern names, or to the last one before a wildcard. */
 export function nameInCopy(pattern: string, path: string): string {
   const wanted = namesOf(pattern);
   const names = namesOf(path);

@@ -1,7 +1,7 @@
 import type { Container, FuxiCode } from '../contract.ts';
 import type { Batch } from './batch.ts';
 
-/** What the workflow should do now for a TaskMaster. */
+/** The actions that the workflow should take next for a TaskMaster. */
 export interface Decisions {
   start: Batch[];
   /** Batches to cancel: the processes in their containers are killed. */

@@ -44,7 +44,7 @@ export const TASKS_MAX = 100;
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,99}$/;
 const TASK_NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$/;
 const ACCESS_POINT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):(input|output)$/;
-/** The access point of a task's input, such as `count:input`. Every name but `output` is an input. */
+/** The access point of a task's input, such as `count:input`. Every name except `output` is an input. */
 const INPUT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):([A-Za-z_][A-Za-z0-9_]{0,63})$/;
 const INPUT_WANTED = 'must be "<task>:input", or "<task>:<name>" for a side input, whose name has letters, digits and "_"';
 const PANGU_PATH = /^pangu:\/\/[^/]+\/.*/;
@@ -181,10 +181,10 @@ export const jobSchema = z.strictObject({
   submitter: submitterSchema.optional(),
 });
 type Document = z.output<typeof jobSchema>;
-/** A pipe is undefined if it has problems of its own. */
+/** The usable parts of a document. An invalid pipe is undefined. */
 type Readable = Omit<Document, 'pipes'> & { pipes: (Document['pipes'][number] | undefined)[] };
 
-/** Limits on the problems that are reported: people read only the first ones, and a failure has a maximum size. */
+/** Limits on the reported problems: users read only the first ones, and a Temporal failure has a maximum size. */
 const PROBLEMS_TOLD_MAX = 50;
 const TOLD_TEXT_MAX = 300;
 
@@ -198,7 +198,7 @@ export interface FilesInput {
   kind: 'files';
   sources: FileSource[];
   format: InputFormat;
-  /** What the document says about its tables. */
+  /** The document's options for reading the files as a table. */
   table?: TableOptions;
 }
 
@@ -209,14 +209,14 @@ export type TaskDestination = { kind: 'none' } | OneDestination | { kind: 'sever
 export type OneDestination =
   /** `by`: absent for `hash`. `asIs`: records are not combined. */
   | { kind: 'shuffle'; to: string; by?: Shuffle; asIs?: true }
-  /** `partitions`: only until `splitPartitions` has made a task for them. */
+  /** `partitions` is set only until `splitPartitions` has added a task that writes them. */
   | { kind: 'files'; directory: string; overwrite: boolean; format?: TableFormat; partitions?: number };
 
 export interface Task {
   name: string;
   program: Program;
   package?: string;
-  /** A `.tgz` with the files that were sent with the job, for a task without `package`. */
+  /** A `.tgz` with the files that were uploaded with the job, for a task without `package`. */
   programs?: string;
   /** A tar in Pangu with the root file system that its command runs in. */
   image?: string;
@@ -232,7 +232,7 @@ export interface Task {
   maxAttempts: number;
   backup: { enabled: boolean; slowdown: number; afterFraction: number };
   input: TaskSource;
-  /** Files that each instance reads whole, by name. */
+  /** Files that each instance reads in full, by name. */
   sideInputs?: Record<string, FilesInput>;
   output: TaskDestination;
 }
@@ -242,15 +242,15 @@ export interface Job {
   user: string;
   quotaGroup: string;
   priority: number;
-  /** How long after its start the job fails, if its tasks have not ended. */
+  /** The job fails if its tasks have not ended this long after its start. */
   timeoutMs?: number;
-  /** The local time for which it runs (job-dates.ts). */
+  /** The local time that the job runs for (job-dates.ts). */
   date?: string;
   parameters?: Record<string, string>;
   after?: After;
-  /** When it must be done, and in which time zone. */
+  /** The job's deadline, and its time zone. */
   due?: { at: string; timezone: string };
-  /** A failed run of the same job. What its finished tasks wrote is used again. */
+  /** Run id of a failed run of the same job. The outputs of its finished tasks are reused. */
   retryOf?: string;
   tasks: Record<string, Task>;
   /** Task names in topological order: each comes after all tasks that it reads from. */
@@ -272,14 +272,14 @@ function bounded(problems: Problem[]): Problem[] {
   return more > 0 ? [...told, { path: '', message: `and ${more} more problems` }] : told;
 }
 
-/** Stands for the date while a document is only checked. The workflow gives each document its date before it parses it. */
+/** Placeholder date for validation only. The workflow sets the real date before it parses a document. */
 const ANY_DATE = '2000-01-01';
 
 function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   const date = RUN_FIELDS.date.safeParse(document.date).data ?? ANY_DATE;
   const given = RUN_FIELDS.parameters.safeParse(document.parameters);
   if (!given.success) {
-    // Paths can look wrong too, since their placeholders are still in them.
+    // Report only the parameters. Paths would look invalid too, because their placeholders are not filled in.
     const { problems } = readJob(document) as { problems: Problem[] };
     return { ok: false, problems: problems.filter(({ path }) => path.startsWith('parameters')) };
   }
@@ -397,7 +397,7 @@ function connect(document: Readable): ParsedJob {
     const [, name, port] = INPUT.exec(accessPoint)!;
     const fits = (port === 'output') === (side === 'output');
     if (!fits) refuse(path, `must be "<task>:${side}", not "${accessPoint}"`);
-    // Without readable tasks, only that is a problem.
+    // If `tasks` itself is invalid, that is already reported.
     else if (!Object.hasOwn(document.tasks, name!) && !names.includes(''))
       refuse(path, `there is no task "${name}"; the tasks are ${names.join(', ')}`);
     return fits && Object.hasOwn(tasks, name!) ? tasks[name!] : undefined;
@@ -472,12 +472,13 @@ function connect(document: Readable): ParsedJob {
   return { ok: true, job: submitter ? { ...job, submitter } : job };
 }
 
-/** Only a command is a process of its own. The others run in Feitian's process, which needs its own files, and Pangu. */
+/** Adds the sandbox node label if the task uses an image or disables the network. */
 function labelsOf({ labels, image, network }: z.output<typeof taskSchema>): { labels?: Record<string, string> } {
   if (image === undefined && network) return labels ? { labels } : {};
   return { labels: { ...labels, ...FENCED_NODE } };
 }
 
+/** Only a command can be isolated. Other programs run in Feitian's own process, which needs its files and access to Pangu. */
 function refuseSeparation({ image, network }: z.output<typeof taskSchema>, at: string, refuse: Refuse): void {
   if (image !== undefined) refuse(`${at}.image`, 'only a "command" can run in an image');
   if (!network) refuse(`${at}.network`, 'only a "command" can run without the network');
@@ -519,7 +520,7 @@ function addOutput(task: Task, added: OneDestination, at: string, refuse: Refuse
   task.output = all.length === 1 ? added : { kind: 'several', outputs: all };
 }
 
-/** The records of several pipes are merged by key, so an instance must get the same keys from each, or all of them. */
+/** Explains why these shuffles can't feed one input. Their records are merged by key, so they must be partitioned alike or broadcast. */
 function whyNotTogether(shuffles: Shuffle[]): string | undefined {
   if (shuffles.length > 1 && shuffles.includes('one-to-one')) return 'reads "one-to-one", so it can have only one pipe';
   if (shuffles.includes('hash') && shuffles.includes('range')) return 'can\'t read both "hash" and "range"';

@@ -1,6 +1,9 @@
-/** DuckDB describes queries and plans in JSON, but with numbers that JavaScript would change, such as long integers, and with `NaN`, which is no JSON. */
+/**
+ * Parses DuckDB's JSON for queries and plans. It contains numbers that JavaScript would round, such as 64-bit integers, and `NaN`, which is not valid
+ * JSON.
+ */
 
-/** Texts are matched first, so that digits in them stay. */
+/** Strings are matched first, so that digits inside them are left alone. */
 const TEXTS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?(?:NaN|Infinity|\d[\d.eE+-]*)/g;
 
 const isExact = (number: string): boolean => Number.isFinite(Number(number)) && String(Number(number)) === number;
@@ -8,16 +11,16 @@ const isExact = (number: string): boolean => Number.isFinite(Number(number)) && 
 const replaceInexact = (json: string, replace: (number: string) => string): string =>
   json.replace(TEXTS_AND_NUMBERS, (found) => (found[0] === '"' || isExact(found) ? found : replace(found)));
 
-/** Such numbers become texts. */
+/** Parses the JSON, turning numbers that would lose precision into strings. */
 export const parseExactly = (json: string): unknown => JSON.parse(replaceInexact(json, (number) => `"${number}"`));
 
-/** Long numbers are rounded. Only `NaN` and infinity become texts. */
+/** Parses the JSON, rounding long numbers. Only `NaN` and infinity become strings. */
 export const parseRounded = (json: string): unknown =>
   JSON.parse(/NaN|Infinity/.test(json) ? replaceInexact(json, (number) => (/\d/.test(number) ? number : `"${number}"`)) : json);
 
-/** Changes a description, and keeps all of its numbers as they are written. The function sees inexact ones as `{ written: '…' }`. */
+/** Edits the JSON while preserving every number literally. `edit` sees inexact numbers as `{ written: '…' }`. */
 export function editExactly(json: string, edit: (description: unknown) => unknown): string {
   const edited = JSON.stringify(edit(JSON.parse(replaceInexact(json, (number) => `{"written":"${number}"}`))));
-  // Quotes within texts have a backslash, so no text looks like this.
+  // Quotes inside strings are escaped, so this pattern can't match within a string.
   return edited.replace(/\{"written":"([^"]*)"\}/g, '$1');
 }
