@@ -1,4 +1,4 @@
-/** The `feitian` command. Each group of commands registers itself from a file in `commands/`. Only the group that is used is loaded. */
+/** Entry point of the `feitian` command. Each command group registers itself from its own file, which is loaded only when needed. */
 import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { type Command, CommanderError } from 'commander';
@@ -40,7 +40,7 @@ const GROUPS: Record<string, () => Promise<{ register(program: Command): void }>
   'compile-workflows': () => import('./commands/compile-workflows.ts'),
 };
 
-/** Exit codes: 0 success, 1 failure (set by the commands, see ui/action.ts), 2 wrong usage. */
+/** Exit codes: 0 success, 1 failure (set by the commands, see `action`), 2 wrong usage. */
 const EXIT_USAGE = 2;
 
 async function main(argv: readonly string[]): Promise<void> {

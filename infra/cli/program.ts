@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 
-/** Options of all commands that can also stand before the command: `feitian --dir x status`, `feitian fs --json ls`. */
+/** Global options, which may also come before the command: `feitian --dir x status`, `feitian fs --json ls`. */
 const EVERYWHERE = ['dir', 'json'] as const;
 
 /** The `feitian` command with the groups of commands that `register` adds. */
 export function createProgram(register: readonly ((program: Command) => void)[]): Command {
-  const program = new Command('feitian').description('Feitian (飞天): many machines as one computer').version(version());
+  const program = new Command('feitian').description('Feitian (飞天): many hosts as one computer').version(version());
   for (const each of register) each(program);
   takeOptionsBeforeVerbs(program);
   return program.hook('preAction', (_, action) => {
@@ -29,7 +29,7 @@ function takeOptionsBeforeVerbs(group: Command): void {
   for (const command of group.commands) takeOptionsBeforeVerbs(command);
 }
 
-/** The option nearest to the command wins. */
+/** Copies a global option from a parent command to the command that runs. The occurrence nearest to that command wins. */
 function handDown(name: (typeof EVERYWHERE)[number], action: Command): void {
   for (let group = action.parent; group && action.getOptionValueSource(name) !== 'cli'; group = group.parent) {
     if (group.getOptionValueSource(name) !== 'cli') continue;
@@ -38,7 +38,7 @@ function handDown(name: (typeof EVERYWHERE)[number], action: Command): void {
   }
 }
 
-/** The first word that is neither one of these options nor the value of one. */
+/** The command name: the first argument that is neither a global option nor the value of one. */
 export function verbOf(argv: readonly string[]): string | undefined {
   for (let i = 0; i < argv.length; i++) {
     if (argv[i] === '--dir') i++;

@@ -86,7 +86,7 @@ async function put(TableName: string, given: string, { dir, typed, new: isNew }:
   });
 }
 
-/** Plain JSON has no bytes, so a string is base64 where the table or an index has a key of bytes. */
+/** Plain JSON has no binary type, so a string is decoded as base64 if a table or index key declares that attribute as binary. */
 function withBinaryKeys(item: Item, { AttributeDefinitions }: Description): Item {
   const isBinary = (name: string): boolean =>
     AttributeDefinitions.some((each) => each.AttributeName === name && each.AttributeType === 'B');
@@ -101,7 +101,7 @@ function withBinaryKeys(item: Item, { AttributeDefinitions }: Description): Item
 async function query(ots: Ots, TableName: string, texts: string[], options: QueryOptions): Promise<void> {
   const { index: IndexName, reverse, limit, typed, json } = options;
   const condition = keyCondition(keysOf(await describeTable(ots, TableName), IndexName), texts, options);
-  // One more than is printed, to know whether there are more.
+  // Request one extra item, to learn whether there are more.
   const request = { TableName, IndexName, ...condition, ScanIndexForward: !reverse, Limit: limit && limit + 1 };
   let [count, hasMore, hasLostTypes] = [0, false, false];
   for await (const item of itemsOf(ots, request)) {

@@ -10,14 +10,14 @@ import { type VerbOptions, verb } from '../ui/verb.ts';
 type PerSecond = number | 'any';
 type LimitOptions = VerbOptions & { key?: string; reads?: PerSecond; writes?: PerSecond };
 
-/** Object storage lists the access keys, and a cluster may run without it. */
+/** Timeout for listing the access keys. OSS serves that list, and a cluster may run without OSS. */
 const KEYS_MS_MAX = 3_000;
 
 export function registerLimit(ots: Command): void {
   verb(
     ots,
     'limit [table]',
-    'show or set how many reads and writes a second each front accepts for a table, or from an access key',
+    'show or set how many reads and writes a second each frontend accepts for a table, or from an access key',
     'feitian ots limit',
     'feitian ots limit carts --reads 2000 --writes 500',
     'feitian ots limit --key FTABCDEFGHIJKLMNOPQR --writes any',
@@ -25,7 +25,10 @@ export function registerLimit(ots: Command): void {
     .option('--key <accessKeyId>', 'an access key instead of a table', accessKeyId)
     .option('--reads <n>', 'reads a second; "any" removes the limit', perSecond)
     .option('--writes <n>', 'writes a second; "any" removes the limit', perSecond)
-    .addHelpText('after', '\nEach front counts by itself, so two fronts accept twice as many. A change holds everywhere within 5 seconds.')
+    .addHelpText(
+      'after',
+      '\nEach frontend counts by itself, so two frontends accept twice as many. A change holds everywhere within 5 seconds.',
+    )
     .answer(limit, (limits) => (limits.length > 0 ? tableOfLimits(limits) : 'no limit is set, or none that you may manage'));
 }
 
@@ -46,7 +49,7 @@ async function limit(table: string | undefined, { dir, key, reads, writes }: Lim
   return limits;
 }
 
-/** A limit for a mistyped id would hold nobody back. */
+/** Warns if the access key does not exist, because a limit on a mistyped id would have no effect. */
 async function warnIfUnknown(dir: string, key: string): Promise<void> {
   const { keys } = await withOss(dir, (oss) => oss.keys({}, { timeoutMs: KEYS_MS_MAX })).catch(() => ({ keys: [] }));
   if (!keys.some(({ accessKeyId, revokedAtMs }) => accessKeyId === key && revokedAtMs === undefined))

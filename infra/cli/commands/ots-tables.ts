@@ -6,7 +6,7 @@ import { type Ots, onOts } from '../ui/ots.ts';
 import { quantity } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
-/** `feitian ots ls`, `describe`, `create` and `remove`. With `--json`, tables are as DynamoDB describes them. */
+/** `feitian ots ls`, `describe`, `create` and `remove`. `--json` prints tables in the format of DynamoDB's DescribeTable. */
 export function registerTables(ots: Command): void {
   verb(ots, 'ls', 'list the tables, their keys, and how much is in them', 'feitian ots ls', 'feitian ots ls --json').run(
     onOts,

@@ -5,7 +5,7 @@ import { registerItems } from './ots-items.ts';
 import { registerLimit } from './ots-limit.ts';
 import { registerTables } from './ots-tables.ts';
 
-/** `feitian ots …`: tables that programs reach by key. */
+/** `feitian ots …`: key-value tables with DynamoDB's protocol. */
 export function register(program: Command): void {
   const ots = program.command('ots').description("tables that programs reach by key, with DynamoDB's protocol");
   registerTables(ots);

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { action } from '../ui/action.ts';
 import { runKeeper } from '../ui/run-keeper.ts';
 
-/** Internal command: the keeper of one instance, which Dayu's agent starts. */
+/** Internal command that Dayu's agent starts: runs the keeper, the process that supervises one Postgres instance. */
 export function registerKeep(rds: Command): void {
   rds.command('keep <name> <id>', { hidden: true }).action(action(keep));
 }

@@ -1,4 +1,4 @@
-/** The verbs of `feitian rds` that run a workflow and wait for it. */
+/** The `feitian rds` commands that change a database: each starts a workflow and waits for it. */
 import { rm } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { storeAddress } from '../../../services/backup/client.ts';
@@ -30,7 +30,7 @@ interface SizeOptions extends VerbOptions {
 }
 type NewOptions = SizeOptions & { port?: number; backups?: string };
 
-/** `defaults`: whether the help names those of a new database. */
+/** Adds the sizing options. With `defaults`, the help shows the defaults of a new database. */
 function withSize(command: Verb, defaults = false): Verb {
   const standard = (text: string): string => (defaults ? ` (default: ${text})` : '');
   return command
@@ -38,14 +38,14 @@ function withSize(command: Verb, defaults = false): Verb {
     .option('--cpu <cores>', `processors that each instance takes of its node${standard('0.25')}`, cores)
     .option('--memory <size>', `memory of each instance${standard('512MiB')}`, positiveSize)
     .option('--disk <size>', `limit for the files of each instance, with their log${standard('10GiB')}`, positiveSize)
-    .option('--keep <time>', `how far back every moment can be restored${standard('7d')}`, positiveDuration)
+    .option('--keep <time>', `how far back any point in time can be restored${standard('7d')}`, positiveDuration)
     .option('--pool', 'share connections between transactions, with PgBouncer');
 }
 
 const withPlace = (command: Verb): Verb =>
   command
     .option('--port <port>', 'port of the router; the next one is for reads (default: a free one)', wholeNumber)
-    .option('--backups <place>', 'a directory that all nodes see, or s3://BUCKET/PREFIX (default: in Pangu)');
+    .option('--backups <store>', 'a directory that all nodes see, or s3://BUCKET/PREFIX (default: in Pangu)');
 
 function sizeOf({ instances, cpu, memory, disk, pool, keep }: SizeOptions) {
   return { instances, cpu, memoryMiB: memory && Math.floor(memory / 1_048_576), diskBytes: disk, pool, keepMs: keep };
@@ -53,7 +53,7 @@ function sizeOf({ instances, cpu, memory, disk, pool, keep }: SizeOptions) {
 
 const placeOf = ({ port, backups }: NewOptions) => ({ port, backups: backups === undefined ? undefined : storeAddress(backups) });
 
-/** `NAME=VALUE` sets a parameter, `NAME-` returns to its default. */
+/** `NAME=VALUE` sets a Postgres parameter, and `NAME-` resets it to its default. */
 function parametersOf(changes: readonly string[]): Record<string, string | null> {
   return Object.fromEntries(
     changes.map((change) => {
@@ -66,7 +66,7 @@ function parametersOf(changes: readonly string[]): Record<string, string | null>
 
 const summaryOf = ({ summary }: DatabaseResult): string => asTyped(summary);
 
-/** Runs a workflow that makes a database. */
+/** Runs a workflow that creates a database, and returns its address. Fails first if the cluster has no router. */
 async function made(options: VerbOptions, work: () => Promise<DatabaseResult | undefined>): Promise<Address | undefined> {
   const { dir } = options;
   routerHost(await clusterIn(dir));
@@ -134,10 +134,10 @@ export function registerChanges(rds: Command): void {
   const restore = verb(
     rds,
     'restore <name> [new-name]',
-    'make a new database as this one was at a moment, and print its address. The new name is NAME-restored, or NAME if that was removed',
+    'make a new database as this one was at a point in time, and print its address. The new name is NAME-restored, or NAME if that was removed',
     'feitian rds restore shop --to "10 minutes ago"',
     'feitian rds restore shop shop-test --to latest --instances 1',
-  ).requiredOption('--to <time>', `the moment, such as ${MOMENT_EXAMPLES}`);
+  ).requiredOption('--to <time>', `the point in time, such as ${MOMENT_EXAMPLES}`);
   withPlace(withSize(restore)).answer(
     async (from: string, given: string | undefined, options: NewOptions & { to: string }) => {
       const { dir } = options;
@@ -173,7 +173,7 @@ export function registerChanges(rds: Command): void {
     }, summaryOf);
 }
 
-/** `from`: a name, or the id of a removed database. */
+/** The default name for a restored database. @param from a database name, or the id of a removed database */
 function restoredName(dir: string, from: string): Promise<string> {
   return inCluster(dir, async ({ nuwa }) => {
     const records = new Records(nuwa);

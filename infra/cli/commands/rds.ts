@@ -66,7 +66,7 @@ export function register(program: Command): void {
     "feitian rds psql shop -At -c 'select now()'",
   )
     .option('-U, --user <name>', 'the user; postgres is the superuser (default: the owner)')
-    // psql would log in with the password of the owner.
+    // Catch psql's own option: passed on, it would make psql log in as that user with the owner's password.
     .addOption(new Option('--username <name>').hideHelp())
     .option('--read', 'connect to a standby')
     .allowUnknownOption()
@@ -86,7 +86,7 @@ export function register(program: Command): void {
     .option('--node <name>', 'only the instance on this node')
     .run(onCluster, async (member: Membership, name: string, options: VerbOptions & { follow?: boolean; lines: number; node?: string }) => {
       const { follow = false, lines, node, json } = options;
-      // A database that could not be made has left its logs.
+      // A database whose creation failed has no record but still has logs. Only fail for an unknown name if there are none.
       if ((await leftLogs(member, applicationOf(name)).catch(() => [])).length === 0) await new Records(member.nuwa).get(name);
       const show = (line: string): void => print(json ? JSON.stringify(line) : shownLines(line));
       await untilInterrupted((signal) =>

@@ -33,11 +33,11 @@ const NOT_PAUSED =
 export function register(program: Command): void {
   makingVerb(
     program,
-    'restore <place>',
+    'restore <store>',
     'restore a whole cluster into an empty directory, or only a file, a table or the database',
     'feitian restore /backups --dir new-cluster && feitian up --dir new-cluster',
   )
-    .option('--backup <id>', 'restore this backup (default: the newest; list them with `feitian backup <place> --list`)')
+    .option('--backup <id>', 'restore this backup (default: the newest; list them with `feitian backup <store> --list`)')
     .option('--skip-damaged', 'continue without file chunks that are damaged in the backup')
     .option(
       '--table <schema.table>',
@@ -46,8 +46,8 @@ export function register(program: Command): void {
     .option('--as <name>', 'with --table: name the restored table restored.<name>')
     .option('--file <path>', 'restore only this file, into the current directory')
     .option(
-      '--to <file or moment>',
-      `with --file: path to write it to. Otherwise: restore the database from its archive, as it was at this moment: ${MOMENT_EXAMPLES}`,
+      '--to <file or time>',
+      `with --file: path to write it to. Otherwise: restore the database from its archive, as it was at this point in time: ${MOMENT_EXAMPLES}`,
     )
     .option('--database', 'restore only the database, into a stopped cluster that has lost it')
     .hook('preAction', needs('--table', '--as'))
@@ -90,7 +90,7 @@ async function restore(place: string, flags: RestoreFlags): Promise<Told> {
     (id) => `${id} is terminated, because Temporal could not pause it. If you need it, start it again with the input from its history`,
   );
   text.push(
-    'The original may still run, so services, machines and databases stay down until you start them.',
+    'The original may still run, so services, guests and databases stay down until you start them.',
     ...(paused ? describePaused(paused, dir) : [NOT_PAUSED]),
     ...unpausable,
     describeExpiry(dir),
@@ -131,11 +131,11 @@ async function putDatabaseBack(from: string, { dir, backup }: RestoreFlags): Pro
 
 function momentOf(text: string): number | 'latest' {
   const moment = parseMoment(text, Date.now());
-  if (moment === undefined) throw new UsageError(`--to takes a moment such as ${MOMENT_EXAMPLES}, not ${JSON.stringify(text)}`);
+  if (moment === undefined) throw new UsageError(`--to takes a time such as ${MOMENT_EXAMPLES}, not ${JSON.stringify(text)}`);
   return moment;
 }
 
-/** Restores the database of a stopped cluster to a moment. The cluster may still have its current database, which is then moved aside. */
+/** Point-in-time recovery of a stopped cluster's database. If the cluster still has its current database, that is moved aside. */
 async function takeDatabaseBackTo(from: string, moment: number | 'latest', { dir }: RestoreFlags): Promise<Told> {
   const onStep = (step: string): void => void process.stderr.write(`${step}\n`);
   const restored = await restoreMoment({ clusterDir: resolve(dir), store: openStore(from), moment, onStep });

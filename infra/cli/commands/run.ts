@@ -39,7 +39,7 @@ async function run(names: string[], flags: RoleFlags & SystemdFlags): Promise<vo
   await runRoles({ roles, configs, start: startRole, stopMsMax: STOP_MS_MAX, log });
 }
 
-/** Flags become variables, so that no password is on a command line. */
+/** Builds the systemd unit. Flags become environment variables, so that no password appears on a command line. */
 function unitFor(roles: readonly RoleName[], configs: readonly RoleConfig[], flags: RoleFlags & SystemdFlags): Unit {
   const directories = [...new Set(configs.flatMap(({ dataDir, disks = [] }) => [dataDir, ...disks]))];
   const facts = unitFacts(

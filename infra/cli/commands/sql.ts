@@ -39,7 +39,7 @@ export function register(program: Command): void {
 
 async function run({ dir, execute, file, csv, json, explain, quotaGroup }: SqlOptions): Promise<void> {
   const format: SqlFormat = json ? 'json' : csv ? 'csv' : 'table';
-  // A program that writes to the command expects no shell.
+  // Open the interactive shell only on a terminal. Piped input is run as statements.
   const text = execute ?? (file !== undefined || !process.stdin.isTTY ? await readTextInput(file ?? '-') : undefined);
   const { statements, rest } = splitSql(text ?? '');
   const all = rest === '' ? statements : [...statements, rest];

@@ -36,7 +36,7 @@ async function status({ dir }: VerbOptions) {
   const cluster = await attachCluster(dir);
   const { info } = cluster;
   const now = isWrittenByHand(cluster.dir) ? ELSEWHERE : await askLauncher(cluster);
-  const renewAll = now === ELSEWHERE ? 'feitian key roles, then copy the files to their machines' : 'feitian down, feitian up';
+  const renewAll = now === ELSEWHERE ? 'feitian key roles, then copy the files to their hosts' : 'feitian down, feitian up';
   const { leftBehind, revokedIssuer } = await import('../ui/issuer-guard.ts');
   const { ADMIN } = await import('../../../services/zhongkui/client.ts');
   const revoked = await revokedIssuer(layoutOf(dir).keys, Date.now());
@@ -72,7 +72,7 @@ async function status({ dir }: VerbOptions) {
   };
 }
 
-/** `registered`: only for a cluster without a launcher. */
+/** Finds the processes and services that should run but do not. `registered` is set only for a cluster without a launcher. */
 async function askCluster(dir: string, now: typeof ELSEWHERE): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
   const unknown = (what: string) => (error: unknown) =>
     hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
@@ -88,7 +88,7 @@ async function askCluster(dir: string, now: typeof ELSEWHERE): Promise<{ registe
   return await inCluster(dir, ask).catch((error) => ({ missing: unknown('the processes')(error) }));
 }
 
-/** `cluster.json` is for a cluster that `up` did not start, so only its services can be asked. */
+/** Status of a cluster that `feitian up` did not start. It has no launcher, so only its services can be queried. */
 const ELSEWHERE: Pick<ClusterStatus, 'state' | 'processes'> = { state: 'elsewhere', processes: [] };
 
 async function askLauncher(cluster: ClusterHandle): Promise<Pick<ClusterStatus, 'state' | 'processes'>> {
@@ -102,7 +102,7 @@ async function askLauncher(cluster: ClusterHandle): Promise<Pick<ClusterStatus, 
   }
 }
 
-/** Servers can run without having a leader, so ask them. The timeout is short, because a hanging server must not delay this command. */
+/** Timeout for asking the Nuwa servers whether they have a leader. Short, so that a hanging server does not delay this command. */
 const NUWA_MS_MAX = 1_000;
 
 async function nuwaGroup(info: ClusterInfo): Promise<GroupView> {
@@ -147,7 +147,7 @@ const PROCESSES_UNKNOWN = 'unknown, because only Nuwa can list them for a cluste
 
 function registeredTable(processes: readonly RegisteredProcess[]): string {
   return renderTable(
-    ['roles', 'node', 'machine', right('pid'), 'version', right('registered for')],
+    ['roles', 'node', 'host', right('pid'), 'version', right('registered for')],
     processes.map(({ roles, node = '', host = '?', pid, version = '?', sinceMs }) => [
       ...[roles.join(' '), node, host, `${pid ?? '?'}`, version],
       formatMs(Math.max(0, Date.now() - sinceMs)),

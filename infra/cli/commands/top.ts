@@ -10,7 +10,7 @@ import { renderTable, right } from '../ui/table.ts';
 import { formatCount, formatTime } from '../ui/units.ts';
 import { type VerbOptions, verb } from '../ui/verb.ts';
 
-/** Processor time is measured between two looks. */
+/** Intervals between samples. CPU use is the difference between two samples. */
 const LOOK_MS = { first: 1_000, next: 2_000 };
 const ROWS_MAX = 10;
 const CLEAR = '\x1b[H\x1b[2J';
@@ -60,7 +60,7 @@ async function top(
   }
 }
 
-/** `cpu`: processors that its instances have used since the look before. */
+/** Sums up the instances by service. `cpu` is the average number of cores used since the previous sample. */
 function servicesOf(before: readonly Instance[], now: readonly Instance[], ms: number) {
   const services = new Map<string, { service: string; healthy: number; instances: number; cpu: number; restarts: number }>();
   for (const { application, role, node, pid, state, restarts, processorSeconds = 0 } of now) {

@@ -18,7 +18,7 @@ import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemd
 import { formatMs } from '../ui/units.ts';
 import { DIRECTORY_DEFAULT, makingVerb, type Verb, type VerbOptions } from '../ui/verb.ts';
 
-/** Besides these, `<role>Port` of each role with an address for people. */
+/** Flags of `feitian up`. There is also a `<role>Port` for each role with a user-facing address. */
 interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, number | undefined> {
   name?: string;
   nodes?: number;
@@ -60,7 +60,7 @@ export function register(program: Command): void {
     .option('--name <name>', 'name of the cluster, as in pangu://<name>/; cannot be changed later (default: local)')
     .option(
       '--nodes <count>',
-      'number of simulated machines, set at the first start; later, feitian dayu expand and shrink change it (default: 4)',
+      'number of simulated hosts, set at the first start; later, feitian dayu expand and shrink change it (default: 4)',
       wholeNumber,
     )
     .option('--racks <count>', 'number of racks (default: 2)', wholeNumber)
@@ -71,12 +71,12 @@ export function register(program: Command): void {
     )
     .option(
       '--cpu-per-node <count>',
-      'CPUs that each node offers for containers (default: the CPUs of this machine, divided by the nodes)',
+      'CPUs that each node offers for containers (default: the CPUs of this host, divided by the nodes)',
       positive,
     )
     .option(
       '--memory-per-node <MiB>',
-      'MiB of memory that each node offers for containers (default: half the memory of this machine, divided by the nodes)',
+      'MiB of memory that each node offers for containers (default: half the memory of this host, divided by the nodes)',
       wholeNumber,
     )
     .option('--postgres-port <port>', 'port of Postgres (default: a free one)', wholeNumber)
@@ -95,11 +95,14 @@ export function register(program: Command): void {
       '--require-submitter',
       'jobs must name their submitter, and may only use inputs and outputs that this user may access (programs are not sandboxed); needed at each start',
     )
-    .option('--fence', 'run the programs of jobs as users of their own, which cannot read the keys; needs root, at each start')
-    .option('--ecs-bridge', 'give this computer a route to the addresses of machines, 10.99.0.0/16; needs root, at each start')
+    .option(
+      '--fence',
+      'sandbox the programs of jobs: run them as users of their own, which cannot read the keys; needs root, at each start',
+    )
+    .option('--ecs-bridge', 'give this host a route to the addresses of ECS guests, 10.99.0.0/16; needs root, at each start')
     .option(
       '--shared-directory <directory>',
-      'directory of this machine whose files jobs may use, as file:///…; repeat for each; needed at each start',
+      'directory of this host whose files jobs may use, as file:///…; repeat for each; needed at each start',
       (text: string, before: string[] = []) => [...before, resolve(text)],
     )
     .option('--together', 'run all masters in one process, and all roles of a node in one: starts faster and needs less memory')
@@ -118,7 +121,7 @@ export function register(program: Command): void {
     command.option(`--${name}-port <port>`, `port of ${endpoint.name}, for ${endpoint.clients} (default: a free one)`, wholeNumber);
 }
 
-/** Starts the cluster with the options that were typed. */
+/** Builds a systemd unit that starts the cluster with the options given on this command line. */
 function unitFor(command: Command, flags: Flags): Unit {
   const dir = resolve(flags.dir);
   const typed = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
@@ -218,7 +221,7 @@ async function up(flags: Flags): Promise<void> {
   }
 }
 
-/** A restored cluster starts no service by itself, because the original may still run it. */
+/** Lists the services that do not run. A restored cluster starts none by itself, because the original may still run them. */
 async function tellMissingServices(dir: string): Promise<void> {
   const lines = await inCluster(dir, (member) => describeMissingServices(member, dir)).catch((error) => [
     `services may not run; see feitian status: ${messageOf(error)}`,

@@ -64,7 +64,7 @@ function usageTable(rows: readonly UsageRow[], by: readonly UsageKey[]): string 
   );
 }
 
-/** A spreadsheet takes a cell that begins like this for a formula. */
+/** Prevents CSV formula injection: a spreadsheet evaluates a cell that begins with one of these characters. */
 const asText = (name: string): string => csvCell(/^[=+\-@\t\r]/.test(name) ? `'${name}` : name);
 
 const usageCsv = (rows: readonly UsageRow[], by: readonly UsageKey[]): string =>

@@ -2,7 +2,7 @@ import type { Place } from './places.ts';
 
 const namesOf = (words: readonly { name: string }[]): string => words.map(({ name }) => name).join(' ');
 
-/** Works with the bash 3.2 of macOS, which has no maps. Where no verb can follow, bash completes files. */
+/** Builds the bash completion script. It avoids associative arrays, which macOS's bash 3.2 lacks, and falls back to file names. */
 export function bashScript(places: readonly Place[]): string {
   const cases = places.map(({ path, verbs, options }) => `    '${path}') verbs='${namesOf(verbs)}' options='${namesOf(options)}' ;;`);
   return `# feitian completion for bash. In ~/.bashrc: source <(feitian completion bash)

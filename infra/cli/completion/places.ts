@@ -5,15 +5,15 @@ export interface Word {
   description: string;
 }
 
-/** What may follow a command: `path` is '' for `feitian` itself, and 'fs ls' for `feitian fs ls`. */
+/** The subcommands and options that may follow a command. `path` is '' for `feitian` itself, and 'fs ls' for `feitian fs ls`. */
 export interface Place {
   path: string;
   verbs: Word[];
-  /** `--long` ones, with whether a value follows. */
+  /** Long options only. */
   options: (Word & { takesValue: boolean })[];
 }
 
-/** All that `--help` shows, so a script for a shell is never behind the command. */
+/** Collects everything that `--help` shows, recursively, so that completion scripts always match the real commands. */
 export function placesOf(command: Command, path = ''): Place[] {
   const help = command.createHelp();
   const visible = help.visibleCommands(command);
@@ -23,7 +23,7 @@ export function placesOf(command: Command, path = ''): Place[] {
     .flatMap(({ long, description, required, optional }) =>
       long ? [{ name: long, description: firstClause(description), takesValue: required || optional }] : [],
     );
-  // `help` is made by commander for this list only.
+  // Skip `help`: commander adds it to the visible list, but it is not a registered command.
   const below = visible.filter((verb) => command.commands.includes(verb));
   return [{ path, verbs, options }, ...below.flatMap((verb) => placesOf(verb, `${path} ${verb.name()}`.trim()))];
 }

@@ -37,7 +37,7 @@ const HINTS: Readonly<Record<string, string>> = {
   BadMembers: 'see who is in the group with: feitian nuwa members',
 };
 
-/** Wraps a verb for commander's `action`. */
+/** Wraps a command's handler for commander's `action`: prints any error with a hint, and sets the exit code. */
 export function action<Args extends unknown[]>(run: (...args: Args) => Promise<void>): (...args: Args) => Promise<void> {
   return async (...args) => {
     try {
@@ -49,7 +49,7 @@ export function action<Args extends unknown[]>(run: (...args: Args) => Promise<v
   };
 }
 
-/** Commands in a text, as this person has to type them: somebody who uses `npx feitian` usually has no command `feitian`. */
+/** Rewrites `feitian …` commands in a text to `npx feitian …` when run through npx, where `feitian` is usually not on the PATH. */
 export function asTyped(text: string): string {
   return process.env.npm_command === 'exec' ? text.replace(/(?<!npx )\bfeitian (?=[a-z])/g, 'npx feitian ') : text;
 }

@@ -1,6 +1,6 @@
 /**
- * What a verb does is a plain function that returns data: `--json` prints the data itself, and `text` says how people see it. A subsystem adds
- * one line that says how its verbs connect (see `onPangu`), and gets the same for all of them.
+ * Separates a command's logic from its output. The handler is a plain function that returns data: `--json` prints that data, and a `text` function
+ * formats it for people. Each subsystem defines once how its commands connect (see `onPangu`).
  */
 import { action, print, printJson, SilentFailure } from './action.ts';
 import type { VerbOptions } from './verb.ts';
@@ -10,18 +10,18 @@ type Any = any;
 export type Run = (...args: Any[]) => Any;
 export type Action = (...args: unknown[]) => Promise<void>;
 
-/** What a function returns if it does not print by itself. */
+/** The result of a handler that does not print by itself. */
 type Data<Result> = Exclude<Awaited<Result>, undefined>;
 
-/** How the result of a function is shown. `Args`: its arguments. */
+/** How a handler's result is displayed. `Args` are the handler's arguments. */
 export type Show<Result, Args extends unknown[]> = [
-  /** Prints nothing if it returns nothing. @default no text */
+  /** Formats the result for people. Nothing is printed if it returns undefined. @default no text */
   text?: (result: Data<Result>, ...args: Args) => string | undefined,
-  /** If not, the exit code is 1. @default always */
+  /** Whether the result is a success. If not, the exit code is 1. @default always true */
   isGood?: (result: Data<Result>, ...args: Args) => boolean,
 ];
 
-/** The action of a verb. `run` gets the arguments, then the options. If it prints by itself, it returns nothing. */
+/** Builds a commander action. `run` gets the arguments, then the options, and returns undefined if it prints by itself. */
 export function answer<F extends Run>(run: F, ...[text, isGood]: Show<ReturnType<F>, Parameters<F>>): Action {
   return action(async (...passed) => {
     const args = passed as Parameters<F>;
@@ -36,7 +36,7 @@ export function answer<F extends Run>(run: F, ...[text, isGood]: Show<ReturnType
   });
 }
 
-/** A result whose text says more than its data. `textOf` shows it. */
+/** Pairs a result's `--json` data with a text that cannot be derived from that data. Display it with `textOf`. */
 export const told = (text: string, data: object) => ({ text, toJSON: () => data });
 export type Told = ReturnType<typeof told>;
 export const textOf = ({ text }: Told): string => text;
@@ -44,7 +44,7 @@ export const textOf = ({ text }: Told): string => text;
 export type RunOn<Service> = (service: Service, ...args: Any[]) => Any;
 export type ArgsAfter<F> = F extends (service: Any, ...args: infer Args) => unknown ? Args : never;
 
-/** `answer` for functions that need a connection, which they get as their first argument. */
+/** Like `answer`, for handlers that take a connection as their first argument. */
 export type AnswerOn<Service> = <F extends RunOn<Service>>(run: F, ...show: Show<ReturnType<F>, ArgsAfter<F>>) => Action;
 
 export function answerOn<Service, Options extends VerbOptions = VerbOptions>(
@@ -54,5 +54,5 @@ export function answerOn<Service, Options extends VerbOptions = VerbOptions>(
     answer((...args) => connect(optionsOf(args) as Options, async (service) => run(service, ...args)), ...(show as Any));
 }
 
-/** Commander adds the command itself after the options. */
+/** Commander passes the arguments, then the options, then the command itself. */
 const optionsOf = (passed: readonly unknown[]): VerbOptions => passed.at(-2) as VerbOptions;

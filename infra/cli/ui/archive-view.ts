@@ -15,7 +15,7 @@ export async function readArchive(clusterDir: string): Promise<ArchiveView | und
   return settings && { directory: settings.directory, ...(await readArchiveStatus(clusterDir)) };
 }
 
-/** One line: the moments that can be restored, or the problem. */
+/** One line with the time ranges that can be restored, and the archiver's problem if it has one. */
 export function describeArchive({ directory, moments = [], problem, waitingBytes = 0 }: ArchiveView): string {
   const has = moments.length > 0 ? `can restore ${describeMoments(moments)}` : 'can restore nothing yet';
   if (!problem) return `${directory} ${has}`;

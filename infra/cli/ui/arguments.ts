@@ -15,7 +15,7 @@ export function positiveNumber(text: string): number {
   return wholeNumber(text) || refuse('not a whole number above 0.');
 }
 
-/** Processors, also a part of one. */
+/** Parses a number of CPU cores, which may be fractional. */
 export function cores(text: string): number {
   return Number(text) > 0 ? Number(text) : refuse('not a number above 0.');
 }
@@ -47,13 +47,13 @@ export function positiveDuration(text: string): number {
   return duration(text) || refuse('not a time above 0.');
 }
 
-/** An option for a duration above 0. `standard`: its default, such as `30d`. */
+/** An option for a positive duration. @param defaultText its default, such as `30d` */
 export function durationOption(flags: string, description: string, standard?: string): Option {
   const option = new Option(flags, description).argParser(positiveDuration);
   return standard === undefined ? option : option.default(duration(standard), standard);
 }
 
-/** A day, or a day with a time. */
+/** Validates a date with an optional time. */
 export function date(text: string): string {
   return Number.isNaN(localMsOf(text)) ? refuse('not a day such as 2026-01-31, or a time such as 2026-01-31T02:15.') : text;
 }
@@ -65,7 +65,7 @@ export function day(text: string): string {
 /** Parses `a,b`. */
 export const list = (text: string): string[] => text.split(',').filter((part) => part !== '');
 
-/** For an option that can be repeated. */
+/** Collects the values of a repeatable option. */
 export const collect = (text: string, before: string[] = []): string[] => [...before, text];
 
 function refuse(why: string): never {

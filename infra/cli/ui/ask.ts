@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline/promises';
 
-/** @returns the answer in lower case, or undefined if there is no terminal to ask at */
+/** Prompts the user. @returns the answer in lowercase, or undefined if there is no terminal */
 export async function ask(question: string): Promise<string | undefined> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return undefined;
   const lines = createInterface({ input: process.stdin, output: process.stderr });

@@ -35,7 +35,7 @@ export function createBytesBar(label: string, totalBytes: number | undefined, st
 
 /** One progress bar for all files of a copy. */
 export interface CopyBar extends BytesBar {
-  /** Counts a file that was already there: as progress, but not for the transfer rate. */
+  /** Counts a file that needed no copy towards the progress, but not towards the transfer rate. */
   skip(bytes: number): void;
   finishFile(): void;
 }
@@ -68,7 +68,7 @@ export function createCopyBar(
 interface Progress {
   files: number;
   bytes: number;
-  /** Files that were already there. */
+  /** Files that needed no copy. */
   skippedFiles: number;
   skippedBytes: number;
 }

@@ -60,8 +60,8 @@ export async function usePangu<T>({ cluster, nuwa, kuafu }: Membership, use: (pa
   }
 }
 
-/** Verbs that need all of a cluster. */
+/** Wraps a command that needs a connection to the cluster. */
 export const onCluster = answerOn<Membership>(({ dir }, use) => inCluster(dir, use));
 
-/** Verbs for files. */
+/** Wraps a command that needs a Pangu client. */
 export const onPangu = answerOn<PanguClient>(({ dir }, use) => withPangu(dir, use));

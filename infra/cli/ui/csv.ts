@@ -1,3 +1,3 @@
-/** An empty text is in quotes, which tells it from null. */
+/** Escapes a CSV cell. An empty string is quoted, to distinguish it from null. */
 export const csvCell = (text: string | undefined): string =>
   text === undefined ? '' : text === '' || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;

@@ -18,7 +18,7 @@ export function dayuMasterOf({ cluster, kuafu }: Membership): ServiceClient<type
   return kuafu.service(dayuMasterService, `nuwa://${cluster.name}/${DAYU_MASTER_SERVICE}/`);
 }
 
-/** Verbs that ask Dayu's master. */
+/** Wraps a command that needs a client of Dayu's master. */
 export const onDayu = answerOn<ServiceClient<typeof dayuMasterService>>(({ dir }, use) =>
   inCluster(dir, (member) => use(dayuMasterOf(member))),
 );
@@ -50,7 +50,7 @@ export async function downNodes({ nuwa }: Membership): Promise<string[]> {
 
 export const tellSilent = (silent: readonly string[]): void => void process.stderr.write(`feitian: no answer from ${silent.join(', ')}\n`);
 
-/** The logs that an application has left on the nodes. `instance`: as in `feitian dayu ps`. */
+/** Lists the instances of an application that have logs on the nodes, named as in `feitian dayu ps`. */
 export async function leftLogs(member: Membership, application: string): Promise<{ node: string; instance: string }[]> {
   const { found } = await askAgents(member, async (agent, node) =>
     (await agent.logs({ application }, { timeoutMs: AGENT_TIMEOUT_MS })).instances.map((instance) => ({ node, instance })),

@@ -5,19 +5,18 @@ import { colors as pc } from '../colors.ts';
 import { renderTable } from '../table.ts';
 import { runtimeOf } from './existing-app.ts';
 
-/** Numbers of instances. */
+/** Instance counts of one process type of an app. */
 export interface ProcessStatus {
-  /** How many should run. */
   wanted: number;
   healthy: number;
 }
 
-/** The numbers are those of all processes together. */
+/** One row of `feitian app ls`. `wanted` and `healthy` are totals over all of the app's processes. */
 export interface AppStatus extends ProcessStatus {
   app: string;
   version: string;
   runtime: string;
-  /** By role: `web`, and the others of the Procfile. */
+  /** Counts by role: `web`, and the other process types of the Procfile. */
   processes: Record<string, ProcessStatus>;
   address: string;
 }

@@ -10,14 +10,14 @@ import { addressOf, existingApp } from './existing-app.ts';
 
 type Options = VerbOptions & { user: string; variable?: string; database?: boolean };
 
-/** Gives an app the address of a database or of another service. It leads through the router, so it stays right when instances move. */
+/** Gives an app the address of a database or another service. The address is the router's, so it stays valid when instances move. */
 export async function bindApp(app: string, other: string, options: Options): Promise<void> {
   const address = await inCluster(options.dir, (member) => serviceAddress(member, app, other, options));
   if (address === undefined) return await bindDatabase(app, other, options);
   await changeVariables(app, [`${options.variable ?? variableFor(other)}=${address}`], options);
 }
 
-/** @returns undefined if the name stands for a database. An app may have the name of its own database. */
+/** @returns the address of the service `other`, or undefined if that name means a database. An app may share its database's name. */
 async function serviceAddress(member: Membership, app: string, other: string, { database }: Options): Promise<string | undefined> {
   if (database) return undefined;
   const isDatabase = await new Records(member.nuwa).find(other).catch((error) => {

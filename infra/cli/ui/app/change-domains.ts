@@ -6,7 +6,7 @@ import { dayuMasterOf } from '../dayu.ts';
 import type { VerbOptions } from '../verb.ts';
 import { existingApp } from './existing-app.ts';
 
-/** `changes`: names to add, and those with a `-` at the end to remove. Without any, prints the names. */
+/** Adds custom domains to an app, or removes those that end in `-`. Prints the resulting list. */
 export async function changeDomains(app: string, changes: readonly string[], { dir, json }: VerbOptions): Promise<void> {
   const changed = changes.map(parseChange);
   const domains = await inCluster(dir, async (member) => {

@@ -12,8 +12,8 @@ import { rollOutApp } from './roll-out.ts';
 type Options = VerbOptions & { user: string };
 
 /**
- * Changes the variables of an app and starts it anew. `changes`: as for `feitian dayu configure`. An app that ran returns to the variables before if it fails with
- * the new ones. An app that could not start yet keeps them, because it may need several.
+ * Changes an app's environment variables, in the syntax of `feitian dayu configure`, and restarts it. If a running app fails with the new variables,
+ * the old ones are restored. An app that has never started keeps the new ones, because it may need several changes.
  */
 export async function changeVariables(app: string, changes: readonly string[], options: Options): Promise<void> {
   const { dir, json, user } = options;
@@ -30,7 +30,7 @@ export async function changeVariables(app: string, changes: readonly string[], o
   }
 }
 
-/** The secret would be gone for good, also if the app then fails. */
+/** Refuses to overwrite a secret with a plain variable: the secret could not be restored if the app then fails. */
 function assertNoSecret({ application, configuration }: Application, changes: readonly string[]): void {
   const name = changes.map((change) => change.replace(/=.*|-$/s, '')).find((each) => Object.hasOwn(configuration.secrets ?? {}, each));
   if (name === undefined) return;
@@ -38,12 +38,12 @@ function assertNoSecret({ application, configuration }: Application, changes: re
   throw new Error(`${name} is a secret of ${application}, so nothing was changed. ${ways}`);
 }
 
-/** Starts an app anew with its newest variables, unless it was removed. */
+/** Restarts an app with its latest variables, unless it was removed. */
 export async function startWithVariables(app: Application, { dir, user }: Options): Promise<void> {
   if (!isRemoved(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
 }
 
-/** An app whose first start failed runs nowhere either, nor does one that is scaled to zero. */
+/** Having no placements is not enough: an app whose first start failed has none either, nor has one that is scaled to zero. */
 function isRemoved({ placements, desired, rollout }: Application): boolean {
   return !desired && placements.length === 0 && rollout?.state !== 'rolledBack' && rollout?.state !== 'failed';
 }

@@ -5,7 +5,7 @@ import type { ClusterInfo } from '../../../cluster/cluster-file.ts';
 import type { Membership } from '../cluster.ts';
 import { dayuMasterOf } from '../dayu.ts';
 
-/** Where an app answers, for people and for other apps. */
+/** The app's URL at the router, for users and for other apps. */
 export function addressOf({ router }: ClusterInfo, app: string): string {
   if (!router) throw new Error('this cluster has no router, so apps have no address; start one with: feitian run router');
   return `http://${app}.localhost:${router.http.slice(router.http.lastIndexOf(':') + 1)}`;
@@ -16,7 +16,7 @@ export function runtimeOf({ releases }: Application): string | undefined {
   return releases[0]?.descriptor.roles[APP_ROLE]?.environment[RUNTIME_VARIABLE];
 }
 
-/** Undefined if there is nothing of this name. Fails for services that were not made by `feitian app push`. */
+/** Returns undefined if no service has this name. Throws for a service that `feitian app push` did not create. */
 export async function findApp(member: Membership, app: string): Promise<Application | undefined> {
   try {
     const found = await dayuMasterOf(member).application({ application: app });

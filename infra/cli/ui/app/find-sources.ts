@@ -16,13 +16,13 @@ import type { FoundEntry } from '../../../../services/dayu/package/walk.ts';
 import { UsageError } from '../action.ts';
 
 export interface Sources extends AppSource {
-  /** What is sent, each directory before its content. */
+  /** The entries to upload, each directory before its contents. */
   entries: FoundEntry[];
-  /** Files with settings and secrets that are not sent. */
+  /** Files with settings and secrets, which are not uploaded. */
   secrets: string[];
 }
 
-/** Finds the files of an app, and reads those that say what it is. */
+/** Lists the files of an app, and reads those from which its runtime is detected. */
 export async function findSources(directory: string): Promise<Sources> {
   const found = await stat(directory).catch((error) => refuse(directory, messageOf(error)));
   if (!found.isDirectory()) refuse(directory, 'is not a directory');

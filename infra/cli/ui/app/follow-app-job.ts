@@ -1,4 +1,4 @@
-/** Shows how a job of an app goes, such as its build. */
+/** Shows the progress of an app's job, such as its build. */
 import type { WorkflowHandle } from '@temporalio/client';
 import { type AttemptLog, attemptLogs } from '../attempt-logs.ts';
 import type { Membership } from '../cluster.ts';
@@ -7,18 +7,18 @@ import { followWorkflow } from '../follow-workflow.ts';
 import { shownLines } from '../shown.ts';
 
 const LOOK_MS = 1_000;
-/** Of the log of a job that failed. */
+/** Number of log lines to print when a job fails. */
 const LINES_MAX = 40;
-/** The steps of a build, such as `$ npm ci`, and what it has to say to people. */
+/** Log lines to show while the job runs: build steps, such as `$ npm ci`, and notes for the user. */
 const TOLD = /^(?:\$|feitian:) .*$/gm;
 
 export interface AppJob {
   handle: WorkflowHandle;
-  /** Of the first run, which names its logs. */
+  /** Id of the first run, under which the logs are stored. */
   runId: string;
-  /** For messages, such as `build`. */
+  /** The job's name in messages, such as `build`. */
   what: string;
-  /** What to do if it fails. */
+  /** Advice to print if the job fails. */
   advice: string;
 }
 
@@ -29,7 +29,7 @@ export interface Following {
   signal: AbortSignal;
 }
 
-/** Until the job has ended, or the signal is aborted. If the job fails, prints the end of its log and fails too. */
+/** Follows the job until it ends or the signal aborts. If the job fails, prints the end of its log and throws. */
 export async function followAppJob(job: AppJob, following: Following): Promise<void> {
   const { handle, runId, what, advice } = job;
   await showSteps(job, following);
@@ -45,7 +45,7 @@ export async function followAppJob(job: AppJob, following: Following): Promise<v
   });
 }
 
-/** Says each step when it begins. */
+/** Prints each build step once, when it appears in the log. */
 async function showSteps({ handle, runId }: AppJob, { member, say, signal }: Following): Promise<void> {
   const told = new Set<string>();
   const look = async (): Promise<undefined> => {
@@ -60,7 +60,7 @@ async function showSteps({ handle, runId }: AppJob, { member, say, signal }: Fol
   await followWorkflow(handle, look, { intervalMs: LOOK_MS, signal });
 }
 
-/** Without logs if a node doesn't answer: the job itself goes on. */
+/** Returns no logs if fetching them fails, because the job itself is not affected. */
 async function logsOf(runId: string, member: Membership): Promise<AttemptLog[]> {
   return (await attemptLogs(member, { runId }).catch(() => ({ logs: [] }))).logs;
 }

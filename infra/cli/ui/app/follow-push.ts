@@ -13,15 +13,15 @@ interface Services extends Omit<Following, 'signal'> {
   pangu: PanguClient;
 }
 
-/** Shows how a push goes. Whoever stops watching (Ctrl-C) doesn't stop the push. @returns undefined if nobody watched until the end */
+/** Shows the progress of a push. Ctrl-C stops the display, but not the push. @returns undefined if interrupted */
 export async function followPush(handle: WorkflowHandle, push: Push, services: Services): Promise<BuiltPackage | undefined> {
   let last: PushStep | undefined;
-  /** What ran beside an instance is no job, so its output is shown when it is over. */
+  /** A release command that runs in an instance is not a job and has no live log, so its output is shown when it ends. */
   const sayOutput = async (): Promise<void> => {
     if (last?.kind !== 'releaseBeside') return;
     const path = releaseLogPath(push.app);
     const output = await services.pangu.readFile(path).catch(() => '');
-    // It may hold secrets.
+    // The output may contain secrets.
     await services.pangu.rm(path, { force: true, skipTrash: true });
     for (const line of `${output}`.trimEnd().split('\n')) services.say(`  ${line}`);
   };
@@ -36,7 +36,7 @@ export async function followPush(handle: WorkflowHandle, push: Push, services: S
       }
     };
     const ended = await followProgress(handle, seen, { signal }).catch(async (error) => {
-      // The next push can begin only when this one has ended.
+      // Wait for the workflow to close, because the next push cannot start before that.
       await followWorkflow(handle, async () => undefined, { signal });
       throw error;
     });
@@ -61,7 +61,7 @@ interface Step extends Services {
   signal: AbortSignal;
 }
 
-/** Until the step has ended, or the signal is aborted. */
+/** Follows one step of the push until it ends or the signal aborts. */
 async function followStep(step: PushStep, { push, progress, client, ...following }: Step): Promise<void> {
   const { say, signal } = following;
   const { app, release } = push;

@@ -1,8 +1,8 @@
 import type { Application } from '../../../../services/dayu/contract.ts';
 
 /**
- * What to say when a job is made for an app that has secrets; undefined if it has none. Jobs don't get them: Temporal keeps the document of each job in plain text,
- * and values that any job could have decrypted would be safe from nobody who can start one.
+ * The warning that a job does not get the app's secrets, or undefined if the app has none. Jobs don't get secrets because Temporal stores job
+ * documents in plain text, and if jobs could decrypt them, so could anyone who can start a job.
  */
 export function leftOutSecrets({ application, configuration }: Application, job: string): string | undefined {
   const names = Object.keys(configuration.secrets ?? {}).sort();

@@ -20,10 +20,13 @@ const RUNTIME_FILES = [
   'add-missing.sh',
   'bin/python',
 ];
-/** Tools refuse or misread these in UTF-16 or with a byte-order mark, which editors on Windows write. pip reads any requirements.txt. */
+/**
+ * Files to re-encode as plain UTF-8. Windows editors write UTF-16 or a byte-order mark, which their tools reject or misread. pip reads
+ * requirements.txt in any encoding.
+ */
 const PLAIN_TEXTS = ['package.json', 'pnpm-lock.yaml', 'yarn.lock', 'pyproject.toml', 'Pipfile'];
 
-/** The sources of an app, with what its build needs beside them. */
+/** Packs an app's sources into an archive, together with its descriptor, build script and runtime files. */
 export async function packSources(directory: string, sources: Sources, plan: AppPlan, descriptor: object): Promise<Archive> {
   const added: Record<string, Buffer> = {
     [DESCRIPTOR_FILE]: Buffer.from(`${JSON.stringify(descriptor, null, 2)}\n`),

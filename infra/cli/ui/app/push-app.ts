@@ -28,10 +28,10 @@ import { appRollout } from './roll-out.ts';
 export interface PushOptions {
   directory: string;
   name?: string;
-  /** A path, `none` or `default`. @default as the version that runs */
+  /** Health check: a URL path, `none` or `default`. @default that of the running version */
   health?: string | undefined;
   user: string;
-  /** Of the cluster. */
+  /** Directory of the cluster. */
   dir: string;
   say(line: string): void;
 }
@@ -68,7 +68,7 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
     if (sources.secrets.length > 0)
       say(`not sent: ${sources.secrets.join(', ')}. Set what the app needs with: feitian app env ${app} NAME=VALUE`);
 
-    // Before the build, which takes longer.
+    // Check that the release command can run before starting the slow build.
     if (before && plan.release !== undefined)
       await instanceForRelease(before, plan.release, async () => (await instancesOf(member, app)).instances);
     const kept = healthOf(before && descriptorOf(before));
@@ -76,7 +76,7 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
     const descriptor = appDescriptor(app, version, plan, health ?? kept);
     const { archive, digest } = await packSources(directory, sources, plan, descriptor);
     const path = `pangu://${cluster.name}${SENT_PROGRAMS_DIRECTORY}/${digest}.tgz`;
-    // Nobody uses an app yet that doesn't run, so no part of it has to be tried first.
+    // An app that does not run yet has no users, so it needs no canary.
     const isFirst = !before || before.placements.length === 0;
     const flags = isFirst ? { canary: 0, waveSize: '100%', maxUnavailable: '100%' } : {};
     const push = pushSchema.parse({
@@ -127,7 +127,7 @@ function planOf(directory: string, sources: Sources): AppPlan {
   return detected.plan;
 }
 
-/** Of the version that runs, or that ran last. One that was taken back does not count. */
+/** Descriptor of the version that runs or ran last. A first version that was rolled back does not count. */
 function descriptorOf(app: Application): Descriptor | undefined {
   if (!app.desired && app.placements.length === 0 && app.rollout?.state === 'rolledBack') return undefined;
   return app.releases.find(({ version }) => version === currentVersion(app))?.descriptor;

@@ -5,12 +5,12 @@ import { describeFailure, explainFailure } from '../failure.ts';
 import { newRolloutId, type RolloutFlags, rolloutDocument } from '../rollout-document.ts';
 import { watchRollout } from '../watch-rollout.ts';
 
-/** Long enough to notice an app that ends soon after its start, such as for a missing variable. */
+/** Long enough to notice an app that exits soon after its start, for example because a variable is missing. */
 const BAKE_MS = 3_000;
 /** Large apps need longer than Dayu's default for their start. */
 const HEALTHY_WITHIN_MS = 60_000;
 
-/** What to do, by the text of the failure. */
+/** Advice for a failed rollout, chosen by the first pattern that matches its message. */
 const ADVICE: readonly [RegExp, (app: string) => string][] = [
   [
     /(?:StartFailed|Unhealthy): .* ended with exit code 0$/m,
@@ -30,12 +30,12 @@ const ADVICE: readonly [RegExp, (app: string) => string][] = [
 export const appRollout = (app: string, version: string, flags: RolloutFlags): RolloutDocument =>
   rolloutDocument(app, version, { bake: BAKE_MS, healthyWithin: HEALTHY_WITHIN_MS, ...flags });
 
-/** Rolls a version of an app out, with the newest configuration, and shows how it goes. */
+/** Rolls out a version of an app with the latest configuration, and shows the progress. */
 export async function rollOutApp(client: Client, app: string, version: string, flags: RolloutFlags): Promise<void> {
   await followAppRollout(await startRollout(client, newRolloutId(app), appRollout(app, version, flags)), app);
 }
 
-/** Shows a rollout until it has ended or the signal is aborted. Fails if it did not succeed, and says what to do. */
+/** Shows a rollout until it ends or the signal aborts. Throws, with advice, if it did not succeed. */
 export async function followAppRollout(handle: WorkflowHandle, app: string, signal?: AbortSignal): Promise<void> {
   await watchRollout(handle, signal);
   if (signal?.aborted) return;

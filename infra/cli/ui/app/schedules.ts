@@ -1,4 +1,4 @@
-/** Commands of apps that run at certain times, as Temporal Schedules. */
+/** An app's cron command, stored as a Temporal Schedule. */
 import type { Client, ScheduleSpec, ScheduleSummary } from '@temporalio/client';
 import { CRON_WORKFLOW_TYPE, type CronDocument } from '../../../../services/ace/contract.ts';
 import { CronError, parseCron } from '../../../../services/base/cron.ts';
@@ -9,31 +9,34 @@ import { FEITIAN_QUEUE } from '../../../../services/fuxi/contract.ts';
 export interface AppSchedule {
   id: string;
   app: string;
-  /** When it runs, as it was written. */
+  /** The cron expression as the user wrote it. */
   cron: string;
   command: string[];
   next?: string;
   paused?: true;
-  /** The job of the last run. */
+  /** Id of the job of the last run. */
   last?: string;
-  /** It was made when Temporal itself read the times, and runs at others than cron would. */
+  /** Set for an older schedule whose expression Temporal parsed itself, if Temporal runs it at other times than cron would. */
   differs?: true;
 }
 
-/** What `list` gets back, because it does not have the arguments of the workflow. `isRead`: Temporal got calendars, and not the text. */
+/**
+ * The schedule's memo, because listing schedules does not return workflow arguments. `isRead` means that Feitian parsed the expression and gave
+ * Temporal calendars.
+ */
 type Memo = Pick<AppSchedule, 'app' | 'cron' | 'command'> & { isRead?: true };
 
-/** A run that was missed, such as while the cluster was down, starts at most this late. After that, few expect it. */
+/** A missed run (for example during downtime) starts at most this late. A later run would surprise users. */
 const CATCH_UP = '10 minutes';
 
-/** Errors: CronError. */
+/** Converts a cron expression into a Temporal schedule spec. Errors: CronError. */
 export function timesOf(cron: string): ScheduleSpec {
-  // Cron has no such form, but Temporal does.
+  // `@every` is Temporal's own extension, so pass it through.
   if (/^@every\s/.test(cron)) return { cronExpressions: [cron] };
   return cronCalendars(parseCron(cron), new Date().getUTCFullYear());
 }
 
-/** `next`: its next three runs. */
+/** @returns the schedule's id and its next three run times */
 export async function createSchedule(client: Client, cron: string, document: CronDocument): Promise<{ id: string; next: Date[] }> {
   const { application: app, command } = document;
   const scheduleId = newId(`cron-${app}`);
@@ -68,7 +71,7 @@ function appSchedule({ scheduleId, memo, info, state }: ScheduleSummary): AppSch
   };
 }
 
-/** Whether Temporal reads the times like cron, but for the nights in which clocks change. */
+/** Whether Temporal interprets the expression as cron does, apart from daylight saving changes. */
 function isReadAlike(cron: string): boolean {
   try {
     return /^@every\s/.test(cron) || !parseCron(cron).isEitherDay;

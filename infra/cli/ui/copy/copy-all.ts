@@ -23,10 +23,11 @@ export interface Copied {
   bytes: number;
   /** Files that needed no copy: finished by an earlier run of the same command, or identical byte for byte. */
   skipped: number;
-  /** How to compare and copy files, depending on the direction of the copy. */
+  /** Files that could not be copied, with the reasons. */
   failed: Failed[];
 }
 
+/** How to compare and copy files, depending on the direction of the copy. */
 export interface Ways {
   /** The current fingerprint of source or target, to compare with the journal; `undefined` if the file does not exist. */
   sourcePrint(file: FileCopy): Promise<string | undefined>;
@@ -38,13 +39,13 @@ export interface Ways {
 
 export interface CopyOptions {
   journal: CopyJournal;
-  /** Stops the copy between two pieces. Finished files stay. */
+  /** Stops the copy between two writes. Finished files stay. */
   signal: AbortSignal;
   /** Skip files whose target has the same bytes, even if another command copied them. */
   skipSame?: boolean | undefined;
 }
 
-/** Checks the plan, then makes its directories. `into`: see journal.ts. */
+/** Checks the plan, then creates its directories. @param into whether the sources are copied into the destination directory */
 export async function prepare(plan: Plan, into: boolean, journal: CopyJournal, make: (path: string) => Promise<void>): Promise<void> {
   checkPlan(plan);
   await journal.begin(into);

@@ -16,13 +16,13 @@ const MARK_BYTES = 32 * 1024 * 1024;
 
 type PlannedGet = Map<string, FileStat>;
 
-/** Copies from Pangu to this machine. A file is written under a temporary name and renamed when it is complete. */
+/** Copies from Pangu to this host. A file is written under a temporary name and renamed when it is complete. */
 export async function get(pangu: PanguClient, sources: readonly string[], destination: string, how: CopyOptions): Promise<Copied> {
   const found = (await Promise.all(sources.map((source) => expand(pangu, source)))).flat();
   if (destination === STANDARD) return getToStandard(pangu, found);
   const parent = dirname(resolve(destination));
   // As with `cp`, a missing parent is an error, so that a typo does not create directories.
-  if (!(await stat(parent).catch(() => undefined))) throw new Error(`ENOENT: there is no directory ${parent} on this machine`);
+  if (!(await stat(parent).catch(() => undefined))) throw new Error(`ENOENT: there is no directory ${parent} on this host`);
   const isDirectory = (await stat(destination).catch(() => undefined))?.isDirectory() ?? false;
   const into = how.journal.into ?? (found.length > 1 || destination.endsWith('/') || isDirectory);
   const plan = emptyPlan();
@@ -79,7 +79,7 @@ async function getFile(
   await mkdir(dirname(to), { recursive: true });
   const source = statPrint(planned);
   const place = await placeOf(to);
-  if (place.takesBytes) return getInto(pangu, from, place.path, source, signal, onBytes);
+  if (place.isSpecial) return getInto(pangu, from, place.path, source, signal, onBytes);
   const unfinished = partPath(place.path);
   const begun = await begunPart(journal, to, unfinished, source);
   const part = begun?.handle ?? (await open(unfinished, 'w'));
@@ -111,14 +111,14 @@ async function getFile(
 }
 
 /**
- * Resolves the target as `cp` does: follows symbolic links, and writes directly into devices and pipes (`takesBytes`). Errors: FileTrouble for a
- * dangling link.
+ * Resolves the target as `cp` does: follows symbolic links, and flags devices and pipes (`isSpecial`), which are written directly. Errors:
+ * FileCopyError for a dangling link.
  */
-async function placeOf(to: string): Promise<{ path: string; takesBytes: boolean }> {
+async function placeOf(to: string): Promise<{ path: string; isSpecial: boolean }> {
   const path = await realpath(to).catch(() => to);
   if ((await lstat(path).catch(() => undefined))?.isSymbolicLink()) throw new FileTrouble('it is a symbolic link to nothing');
   const there = await stat(path).catch(() => undefined);
-  return { path, takesBytes: there !== undefined && !there.isFile() && !there.isDirectory() };
+  return { path, isSpecial: there !== undefined && !there.isFile() && !there.isDirectory() };
 }
 
 async function getInto(

@@ -14,7 +14,7 @@ export interface DoneEntry {
   target: string;
 }
 
-/** The unfinished copy has the first `length` bytes of a large file. */
+/** Progress of a large file: its unfinished copy has the first `length` bytes. */
 export interface PartEntry {
   source: string;
   length: number;
@@ -56,7 +56,7 @@ export class CopyJournal {
     return new CopyJournal(path, text.split('\n').flatMap(parseLine));
   }
 
-  /** The decision of the first run; undefined in the first run itself. */
+  /** The `into` value that the first run recorded; undefined during the first run. */
   get into(): boolean | undefined {
     return this.#into;
   }

@@ -5,7 +5,7 @@ import { crc } from '../../../../services/pangu/crc.ts';
 /** Bytes per read of a local file. */
 export const PIECE_BYTES = 1024 * 1024;
 
-/** Fingerprint of contents: length and CRC32C. Different fingerprints mean different contents. */
+/** Fingerprint of a file's contents: length and CRC32C. Different fingerprints mean different contents. */
 export const bytesPrint = (bytes: number, sum: number): string => `${bytes}:${sum}`;
 
 /** Fingerprint of a file in Pangu, without reading its contents. */

@@ -18,7 +18,7 @@ import { counting, STANDARD } from './standard.ts';
 
 const TRIES = 5;
 
-/** Copies from this machine into Pangu. Each file appears when it is complete, and replaces an existing one. */
+/** Copies from this host into Pangu. Each file appears when it is complete, and replaces an existing one. */
 export async function put(
   pangu: PanguClient,
   sources: readonly string[],
@@ -36,7 +36,7 @@ export async function put(
   for (const source of sources) {
     const to = into ? childPath(destination, basename(resolve(source))) : destination;
     await stat(source).catch((error: NodeJS.ErrnoException) => {
-      const why = error.code === 'ENOENT' ? `ENOENT: there is no ${source} on this machine` : error.message;
+      const why = error.code === 'ENOENT' ? `ENOENT: there is no ${source} on this host` : error.message;
       throw new Error(why, { cause: error });
     });
     await planPut(source, to, plan, []);
@@ -50,7 +50,7 @@ export async function put(
   return copied;
 }
 
-/** @param above the directories on the path, to detect symbolic links that form a cycle */
+/** @param ancestors identities of the parent directories, to detect cycles of symbolic links */
 async function planPut(from: string, to: string, plan: Plan, above: readonly string[]): Promise<void> {
   try {
     const found = await stat(from);
@@ -94,7 +94,7 @@ function putWays(pangu: PanguClient, options: WriteOptions, signal: AbortSignal)
   };
 }
 
-/** ESTALE: the master took this writer for dead after a long pause, and removed its unfinished file. Send it again. */
+/** Retries on ESTALE, which means that the master took this writer for dead after a long pause and removed its unfinished file. */
 async function putAgain(...[pangu, file, options, onBytes, signal]: Parameters<typeof putFile>): ReturnType<typeof putFile> {
   for (let tries = 1; ; tries++) {
     let sent = 0;

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream';
 import { Transform } from 'node:stream';
 
-/** Stands for standard input or output in place of a file name. */
+/** The file name that means stdin or stdout. */
 export const STANDARD = '-';
 
 /** Writes to standard output. A reader that closes the pipe early (`| head`) is not an error. @returns false when the pipe is closed */
@@ -10,7 +10,7 @@ export async function toStandardOutput(source: Readable): Promise<boolean> {
   return true;
 }
 
-/** Resolves when the data is written, so that a slow reader slows the sender down. */
+/** Writes to stdout with backpressure: resolves when the data is written, or with false if the pipe is closed. */
 export function writeOut(piece: Uint8Array | string): Promise<boolean> {
   const { stdout } = process;
   // The callback of `write` gets the error. Without this listener, the same error would also crash the process.

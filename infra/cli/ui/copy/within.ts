@@ -8,7 +8,7 @@ import { emptyPlan, type Plan } from './plan.ts';
 import { panguPrint, statPrint } from './prints.ts';
 import { counting } from './standard.ts';
 
-/** Copies within Pangu; the data passes through this machine. A copy has the same chunk size and number of replicas as its source. */
+/** Copies within Pangu; the data passes through this host. A copy has the same chunk size and number of replicas as its source. */
 export async function copyWithin(
   pangu: PanguClient,
   sources: readonly string[],

@@ -9,7 +9,7 @@ import type { Membership } from '../cluster.ts';
 
 /** Ctrl-], as in telnet. */
 const ESCAPE = 0x1d;
-/** After the end of piped input, the answer to it is shown until the console has been quiet for this long. */
+/** After piped input ends, keep showing the guest's output until the console has been quiet for this long. */
 const QUIET_MS = 2_000;
 
 async function keeperOf(member: Membership, name: string, { hasScreen = false } = {}): Promise<KeeperClient> {
@@ -49,7 +49,7 @@ export async function attachConsole(member: Membership, name: string, signal: Ab
     await callStream(terminal, keeper.attach({ machine: name, to: 'console' }, { signal }));
   } catch (error) {
     if ((error as { code?: string }).code === 'PermissionDenied') throw error;
-    if (!signal.aborted) throw new Error(`the console of ${name} has ended; the machine may have stopped or moved (${reasonOf(error)})`);
+    if (!signal.aborted) throw new Error(`the console of ${name} has ended; the guest may have stopped or moved (${reasonOf(error)})`);
   } finally {
     clearTimeout(quiet);
     if (stdin.isTTY) stdin.setRawMode(false);
@@ -57,7 +57,7 @@ export async function attachConsole(member: Membership, name: string, signal: Ab
   }
 }
 
-/** Offers the screen to VNC viewers on this computer, until the signal aborts. */
+/** Serves the VM's screen to VNC viewers on localhost, until the signal aborts. */
 export async function serveScreen(
   member: Membership,
   name: string,

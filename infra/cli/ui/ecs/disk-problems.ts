@@ -8,7 +8,7 @@ import type { Membership } from '../cluster.ts';
 const PAGE = 2_000;
 const PAGE_TIMEOUT_MS = 5_000;
 
-/** A guest notices a lost chunk only when it reads it, which can be weeks later. So the replicas of its disk are checked. */
+/** Checks the replicas of a guest's disk. The guest itself notices a lost chunk only when it reads it, which can be weeks later. */
 export async function diskProblems({ cluster, kuafu }: Membership, machine: Machine): Promise<string[]> {
   const [masters, path] = [connectMasters(kuafu, cluster.name), diskPath(machine)];
   const found: FsckProblem[] = [];
@@ -20,7 +20,7 @@ export async function diskProblems({ cluster, kuafu }: Membership, machine: Mach
       after = page.next;
     } while (after !== undefined);
   } catch (error) {
-    // A machine that is being made has no disk yet.
+    // A guest that is being created has no disk yet.
     if (hasCode(error, 'PermissionDenied') || machine.phase) return [];
     return [`its disk could not be checked: ${messageOf(error)}`];
   }

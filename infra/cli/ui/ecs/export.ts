@@ -7,7 +7,7 @@ import { say } from '../action.ts';
 import { type Membership, usePangu } from '../cluster.ts';
 import { parseDisk, runWork, summaryOf } from './work.ts';
 
-/** `disk`: `NAME@SNAPSHOT`, or `NAME`. A machine that runs gets a snapshot, which is removed afterwards. @returns undefined after Ctrl-C */
+/** Writes the disk `NAME` or `NAME@SNAPSHOT` to a local file. A running guest gets a temporary snapshot. @returns undefined after Ctrl-C */
 export async function exportMachine(member: Membership, dir: string, disk: string, file: string): Promise<ExportedDisk | undefined> {
   const { machine: name, snapshot } = parseDisk(disk);
   const machine = await new Machines(member.nuwa).get(name);
@@ -36,7 +36,7 @@ export async function exportMachine(member: Membership, dir: string, disk: strin
   }
 }
 
-/** The file system of a container has grown past its partition, so only the file system is valid. */
+/** A container's file system has grown past its partition, so only the file system is exported, without the partition table. */
 function save(member: Membership, machine: Machine, path: string, file: string): Promise<ExportedDisk> {
   return usePangu(member, async (pangu) => {
     const offset = machine.engine === 'container' ? (await layoutOf(pangu, path)).root!.offset : 0;
