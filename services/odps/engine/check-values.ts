@@ -4,15 +4,15 @@ import { SqlError } from '../contract.ts';
 import { DATA_EXCEPTION, NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 
-/** A column of a table, and what it gets from the result of a query. */
+/** Pairs a table column (`to`) with the result column that supplies its values. */
 export interface GivenColumn {
   to: TableColumn;
-  /** In the result. */
+  /** Name of the result column. */
   name: string;
   type: string;
 }
 
-/** Throws InvalidSql if a value is missing, or would change in the type of its column, such as 7.5 in a column of whole numbers. */
+/** Throws InvalidSql if a `not null` value is missing or a cast would be lossy, such as 7.5 in an integer column. */
 export async function checkValues(connection: DuckDBConnection, rows: string, given: readonly GivenColumn[]): Promise<void> {
   const checks = given.flatMap(({ to, name, type }) => {
     const value = quotedName(name);
@@ -35,7 +35,7 @@ export async function checkValues(connection: DuckDBConnection, rows: string, gi
   }
 }
 
-/** Throws InvalidSql for an interval that Parquet would change. It stores whole milliseconds in 32 bits, and nothing below zero. */
+/** Throws InvalidSql for an interval that Parquet can't store exactly. It holds whole, non-negative milliseconds in 32 bits. */
 export async function checkIntervals(
   connection: DuckDBConnection,
   rows: string,
@@ -60,20 +60,20 @@ const typeOf = ({ type, isRequired }: TableColumn): string => (isRequired ? `${t
 
 const isKept = (from: string, to: string): boolean => from === to || to === 'VARCHAR';
 
-/** A condition that is true where a value of the type `from` would not be the same in the type `to`. */
+/** Builds a SQL condition that is true if casting the value from type `from` to type `to` is lossy. */
 function changes(value: string, from: string, to: string): string {
   if (from === 'VARCHAR') return `${value} is not null and (try_cast(${value} as ${to}) is null or ${textChanges(value, to)})`;
   if (from === 'VARCHAR[]' && to.endsWith('[]')) return itemChanges(value, to);
   const differs = (stored: string): string => `cast(${stored} as ${from}) is distinct from ${value}`;
   const cast = `try_cast(${value} as ${to})`;
-  // The double 0.1 is no float, but the float is read back as 0.1.
+  // The double 0.1 has no exact float, but the float prints as 0.1 again, so it is accepted.
   return from === 'DOUBLE' && to === 'FLOAT' ? `${differs(cast)} and ${differs(`${cast}::varchar`)}` : differs(cast);
 }
 
 const itemChanges = (texts: string, to: string): string =>
   `list_bool_or(list_transform(${texts}, lambda item: ${changes('item', 'VARCHAR', to.slice(0, -2))}))`;
 
-/** For a text that can be cast. Texts are read as people write them: 7.5 fits a column with two decimals. Only 007 is no number. */
+/** The same condition for a castable string. Formatting doesn't matter, so 7.5 fits two decimals, but leading zeros (007) are refused. */
 function textChanges(text: string, to: string): string {
   const cast = `try_cast(${text} as ${to})`;
   const matches = (pattern: string): string => `regexp_matches(${text}, '${pattern}', 'i')`;
@@ -84,16 +84,16 @@ function textChanges(text: string, to: string): string {
   }
   const [isExact, scale = '0'] = /^(?:U?\w*INT|U?INTEGER|DECIMAL\(\d+,(\d+)\))$/.exec(to) ?? [];
   if (isExact) return `${decimalsOf(text)} > ${scale} or ${matches('^\\s*[-+]?0[0-9]')}`;
-  // DuckDB takes 01/02/03 for a date of the year 1. It also ignores whatever follows a date, such as the `BC` of Postgres.
+  // DuckDB parses 01/02/03 as a date in the year 1. It also ignores text after a date, such as Postgres' `BC`.
   const hasShortYear = matches('^\\s*[0-9]{1,2}[-/]');
   if (to === 'DATE') return `${hasShortYear} or try_cast(${cast} as timestamp) is distinct from try_cast(${text} as timestamp)`;
   if (/^TIME(STAMP)?(_MS| WITH TIME ZONE)?$/.test(to))
     return `${hasShortYear} or ${matches(`:[0-9]+\\.[0-9]{${to.endsWith('_MS') ? 3 : 6}}0*[1-9]`)}`;
-  // DuckDB would read only the first pair of digits as a byte, and the others as letters.
+  // DuckDB would decode only the first pair of hex digits as a byte, and the rest as characters.
   return to === 'BLOB' ? matches('^\\\\x([0-9a-f]{2}){2,}$') : 'false';
 }
 
-/** How many decimals the text of a number needs: 2 for `1.250` and for `125e-2`. A comparison of doubles would miss those behind the 17th digit. */
+/** SQL for the decimal places that a number needs: 2 for `1.250` and `125e-2`. Comparing doubles would miss digits after the 17th. */
 function decimalsOf(text: string): string {
   const part = (group: number): string =>
     `regexp_extract(replace(${text}, '_', ''), '^\\s*[-+]?([0-9]*)\\.?([0-9]*)(?:[eE]([-+]?[0-9]+))?', ${group})`;

@@ -6,9 +6,9 @@ export interface QueryDescription {
   columns: ResultColumn[];
 }
 
-/** The types of what goes in and comes out. All tables must exist. */
+/** Returns the types of a query's parameters and result columns. All its tables must exist. */
 export async function describeQuery(connection: DuckDBConnection, sql: string): Promise<QueryDescription> {
-  const { ANY } = await import('@duckdb/node-api'); // loaded already, where there is a connection
+  const { ANY } = await import('@duckdb/node-api'); // already loaded, since there is a connection
   const statement = await connection.prepare(sql);
   try {
     const known = Array.from({ length: statement.parameterCount }, (_, i) => parameterType(statement, i + 1));
@@ -20,7 +20,7 @@ export async function describeQuery(connection: DuckDBConnection, sql: string): 
   }
 }
 
-/** @returns undefined if DuckDB does not know them yet, as where a parameter stands in two places, and any type would do in one of them */
+/** @returns undefined if DuckDB can't resolve the columns yet, as when a parameter appears twice and one use accepts any type */
 function columnsOf(statement: DuckDBPreparedStatement): ResultColumn[] | undefined {
   try {
     return Array.from({ length: statement.columnCount }, (_, i) => ({ name: statement.columnName(i), type: statement.columnType(i) }));
@@ -29,7 +29,7 @@ function columnsOf(statement: DuckDBPreparedStatement): ResultColumn[] | undefin
   }
 }
 
-/** @returns undefined where any type would do, as in `select $1` */
+/** @returns undefined if the parameter accepts any type, as in `select $1` */
 function parameterType(statement: DuckDBPreparedStatement, place: number): DuckDBType | undefined {
   try {
     return statement.parameterType(place);
@@ -38,7 +38,7 @@ function parameterType(statement: DuckDBPreparedStatement, place: number): DuckD
   }
 }
 
-/** DuckDB knows no columns before all types are clear. So parameters of any type are text here, or nothing where a text does not fit, as in `any($1)`. */
+/** DuckDB resolves columns only when all parameter types are known. So bind untyped ones as text, or as null if that fails, as in `any($1)`. */
 async function columnsWithText(
   connection: DuckDBConnection,
   sql: string,

@@ -19,34 +19,34 @@ export interface EngineOptions {
   files: FileServices;
   store: TableStore;
   ots?: QueryServices['ots'];
-  /** Emptied at the start. Inputs are copied there, and DuckDB reads nothing else. */
+  /** Emptied at startup. Inputs are copied here, and DuckDB may read nothing else. */
   scratchDirectory: string;
-  /** Of all queries together. */
+  /** Memory limit for all queries together. */
   memoryMiB: number;
   threads: number;
   inputBytesMax: number;
-  /** How much a query of a quota group may read. */
+  /** Returns a quota group's limit on the bytes that one query reads. */
   limitOf: QueryServices['limitOf'];
-  /** What all queries may store on disk, besides their input. */
+  /** Disk space for spills of all queries together. Inputs don't count. */
   spillMiB: number;
   /** Runs queries that are too large for this process. */
   workflows(): Promise<QueryPort>;
   identity?: Pick<Identity, 'present'> | undefined;
 }
 
-/** How much of the disk that is free at the start is for parts of files that queries have read. */
+/** Share of the disk space free at startup that is used to cache parts of files. */
 const KEPT_SHARE = 0.25;
 
 export interface UsedSpace {
   memoryBytes: number;
-  /** Of what does not fit in memory. */
+  /** Bytes spilled to disk. */
   diskBytes: number;
 }
 
-/** Answers queries with one DuckDB in this process. It is loaded for the first query. */
+/** Creates the engine, which runs queries in one in-process DuckDB. DuckDB is loaded on the first query. */
 export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine & QueryPlanner & { used(): Promise<UsedSpace> }> {
   const { memoryMiB, threads, spillMiB, workflows, identity, ...others } = options;
-  // What an earlier process left.
+  // Remove what an earlier process left.
   await rm(options.scratchDirectory, { recursive: true, force: true });
   const directory = (name: string): string => join(options.scratchDirectory, name);
   for (const name of ['files', 'plans', 'results']) await mkdir(directory(name), { recursive: true, mode: 0o700 });

@@ -4,39 +4,39 @@ import { duckDbMessage, parseRounded, type QueryMisfit, quoted, withFewCandidate
 import { type SqlCode, SqlError } from '../contract.ts';
 import { inWordsOfSql } from '../core/in-words-of-sql.ts';
 
-/** What DuckDB says about a mistake, as JSON. */
+/** An error as DuckDB's `json_serialize_sql` and `json_serialize_plan` report it. */
 export interface Mistake {
   error: boolean;
   error_type?: string;
   error_message?: string;
-  /** Bytes before it. */
+  /** Byte offset of the error. */
   position?: string;
 }
 
-/** Postgres counts characters, from 1. */
+/** Converts a byte offset to a 1-based character position, as Postgres reports it. */
 export const placeOf = (sql: string, bytesBefore: number): number => [...Buffer.from(sql).subarray(0, bytesBefore).toString()].length + 1;
 
 const TABLES = `"show tables" lists the tables. A file has its path in quotes, such as 'pangu://local/sales.csv'.`;
 
-/** The first line says what is wrong, and further lines what could help. */
+/** Converts DuckDB's error. Its first line becomes the message, and the rest the hint. */
 export function mistakeIn(sql: string, { error_message: text = '', position }: Mistake): SqlError {
   const [first = '', ...more] = withFewCandidates(text).split('\n');
   const [, file] = /^Cannot access file "(.*)"/.exec(first) ?? [];
   const isTable = file !== undefined || /^Table with name .* does not exist/.test(first);
-  // DuckDB would propose tables of its own catalogue.
+  // DuckDB would suggest tables from its own catalogue.
   const hint = isTable ? TABLES : more.join(' ').trim();
   const details = { ...(position === undefined ? {} : { position: placeOf(sql, Number(position)) }), ...(hint === '' ? {} : { hint }) };
   return new SqlError(isTable ? 'UnknownTable' : 'InvalidSql', file === undefined ? first : `there is no table ${file}`, { details });
 }
 
-/** The same for names of tables, columns and functions, which DuckDB only checks when it binds them. @param problem what it said at first, without a place */
+/** Converts a binder error (unknown table, column or function), with its position. @param problem the original message, without position */
 export async function bindingMistake(connection: DuckDBConnection, sql: string, problem: string): Promise<SqlError> {
   const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)})::varchar`);
   const found = parseRounded(String(answer.getRows()[0]![0])) as Mistake;
   return mistakeIn(sql, found.error ? found : { error: true, error_message: withoutType(problem) });
 }
 
-/** A column that is unexpectedly text explains more than DuckDB's message and its list of functions, so it comes first. */
+/** Puts an unexpectedly textual column first in the message, since it explains more than DuckDB's list of overloads. */
 export function withCauses(mistake: SqlError, { cause, reasons }: QueryMisfit, notes: readonly string[]): SqlError {
   const { hint: own, ...details } = mistake.details;
   const hint = [...[...reasons, ...notes].map((note) => `${note}.`), cause ? '' : own].filter(Boolean).join(' ');
@@ -56,14 +56,14 @@ const CODES: readonly [RegExp, SqlCode, hint?: string][] = [
   [/^(Binder|Catalog|Constraint|Conversion|Invalid Input|Invalid Type|Out of Range|Parser|Not implemented|Mismatch Type)/i, 'InvalidSql'],
 ];
 
-/** Where a stage has failed. */
+/** Matches the prefix that names the failed instance of a stage. */
 const INSTANCE = /^\S+: instance \d+ on \S+: /;
 
-/** An error of DuckDB, or of the code that reads files, for those who asked. What is none of them is a defect, and stays as it is. */
+/** Converts an error of DuckDB or of the file reader to a SqlError for the client. Any other error is a bug and is returned unchanged. */
 export function sqlErrorOf(error: unknown): unknown {
   if (error instanceof SqlError) return error;
   if (hasCode(error, 'InputCorrupt', 'InputNotFound')) return new SqlError('InputCorrupt', inWordsOfSql(error.reason), { cause: error });
-  // The query itself is wrong, or a function that it calls.
+  // The error is in the query, or in a user-defined function.
   if (hasCode(error, 'InvalidJob', 'ProgramNotFound') && INSTANCE.test(error.reason))
     return new SqlError('InvalidSql', error.reason.replace(INSTANCE, ''), { cause: error });
   const message = error instanceof FeitianError ? error.reason : duckDbMessage(error);

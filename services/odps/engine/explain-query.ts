@@ -1,4 +1,4 @@
-/** The answer to `explain`, as lines of text: what a query reads, where it will run, and DuckDB's plan. */
+/** The result columns of `explain`. Its lines show what a query reads, where it will run, and DuckDB's plan. */
 import type { DuckDBValue } from '@duckdb/node-api';
 import { formatBytes, quantity } from '../../base/units.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
@@ -16,11 +16,11 @@ import { takeTurn } from './turns.ts';
 import { typesOfValues } from './types-of-values.ts';
 
 export async function planColumns(): Promise<ResultColumn[]> {
-  const { VARCHAR } = await import('@duckdb/node-api'); // loaded already, where there is a query
+  const { VARCHAR } = await import('@duckdb/node-api'); // already loaded, since there is a query
   return [{ name: 'QUERY PLAN', type: VARCHAR }];
 }
 
-/** Leaves the lines where `runQuery` leaves a result. `explain analyze` runs the query too, and shows what happened. */
+/** Stores the output of `explain` in the RESULT table, like `runQuery`. `explain analyze` also runs the query and shows measurements. */
 export async function explainQuery(
   query: OpenQuery,
   { isAnalyzed }: Explanation,

@@ -2,10 +2,7 @@ import type { DuckDBType } from '@duckdb/node-api';
 import { quotedName } from '../../fuxi/client.ts';
 import { fieldNumbers } from '../core/field-numbers.ts';
 
-/**
- * The ids that a Parquet file gives to a column and to the fields within it, as DuckDB's `field_ids` takes them. By these, other engines find the columns of tables of
- * Iceberg, whatever their names.
- */
+/** Builds the Parquet field ids of a column and its nested fields, for DuckDB's `field_ids`. Iceberg readers match columns by these ids. */
 export function fieldIds(type: DuckDBType, id: number): string {
   const next = fieldNumbers(id);
   const idsOf = (type: DuckDBType, own: number): string => {

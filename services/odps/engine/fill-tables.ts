@@ -5,7 +5,7 @@ import { SqlError } from '../contract.ts';
 import type { OpenQuery } from './open-query.ts';
 import { bytesOf } from './open-source.ts';
 
-/** Which part of its Parquet files a query reads, by the names of the tables. */
+/** The parts of Parquet files that a query reads, by table name. */
 export type NeededByTable = ReadonlyMap<string, NeededParts>;
 
 export async function chooseParts({
@@ -29,11 +29,11 @@ export async function chooseParts({
   return new Map(await Promise.all(sparse.map(async (table) => [table.name, await table.choose(reads.get(table.name)!)] as const)));
 }
 
-/** How much a query reads: whole files of text, and some columns of Parquet. */
+/** Bytes that a query reads: whole text files, but only the needed parts of Parquet files. */
 export const bytesRead = (tables: OpenQuery['tables'], needed: NeededByTable): number =>
   tables.reduce((sum, table) => sum + (needed.get(table.name)?.bytes ?? bytesOf(table)), 0);
 
-/** Why a quota group may not run a query that reads so much. */
+/** Returns QuotaExceeded if the query reads more than its quota group allows. */
 export function limitProblem(bytes: number, limit: QueryLimit | undefined): SqlError | undefined {
   if (!limit || bytes <= limit.bytes) return undefined;
   const reason = `this query reads ${formatBytes(bytes)}, and one of the quota group ${limit.group} may read ${formatBytes(limit.bytes)}`;
@@ -51,7 +51,7 @@ export async function fillTables(
   await makeViews(connection, views);
 }
 
-/** Makes the tables without rows. @param directory for stand-ins */
+/** Creates the tables without rows, for planning. @param directory where stub files are written */
 export async function planTables(
   { connection, tables, views }: Pick<OpenQuery, 'connection' | 'tables' | 'views'>,
   needed: NeededByTable,
@@ -63,6 +63,6 @@ export async function planTables(
 }
 
 async function makeViews(connection: OpenQuery['connection'], views: OpenQuery['views']): Promise<void> {
-  // DuckDB refuses a view over other tables than those for which it was made.
+  // Recreate the views, because DuckDB refuses a view whose underlying tables have changed.
   for (const { name, query } of views) await connection.run(`create or replace temp view ${quotedName(name)} as ${query}`);
 }

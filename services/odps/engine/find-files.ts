@@ -1,4 +1,4 @@
-/** Finds the files that a path in a statement means: one file, all files below a directory, or those that match a pattern. */
+/** Resolves a path in a statement to files: one file, all files below a directory, or all that match a pattern. */
 import { hasCode } from '../../base/errors.ts';
 import { findFiles as findIn, findObjects, hiddenFor, isShared, SharedFiles } from '../../fuxi/client.ts';
 import { versionOf } from '../../fuxi/files-contract.ts';
@@ -11,16 +11,16 @@ import type { NamedFiles } from './name-tables.ts';
 export interface FoundFile {
   path: string;
   size: number;
-  /** So that only this file is read, and none that replaces it. */
+  /** Pins reads to this file, so that a replacement is never read instead. */
   version?: string;
-  /** The content of this version can't change. */
+  /** This version's content is immutable. */
   isFixed?: boolean;
 }
 
 export interface FileServices {
   pangu: Pick<PanguClient, 'glob' | 'stat'>;
   objects: ServiceClient<typeof ossFilesService>;
-  /** In which `file:///` paths may lie. @default none */
+  /** Directories allowed for `file:///` paths. @default none */
   sharedDirectories?: readonly string[];
 }
 
@@ -41,7 +41,7 @@ async function find({ pangu, objects, sharedDirectories = [] }: FileServices, pa
     const found = await findIn(new SharedFiles(sharedDirectories), pattern);
     return found.map((file) => ({ path: file.path, size: file.size, version: versionOf(file) }));
   }
-  // Files of other kinds than `random` only get longer.
+  // Pangu files are append-only, except those of kind `random`.
   return (await findIn(pangu, pattern)).map(({ path, size, id, kind }) => ({
     path,
     size,

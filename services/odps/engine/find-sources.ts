@@ -1,4 +1,4 @@
-/** Finds all that a query reads: files, tables, past states of tables, and what the views among them read. */
+/** Resolves everything that a query reads: files, tables, past table versions, and, recursively, the sources of its views. */
 import { SqlError } from '../contract.ts';
 import { isOtsName, type OtsName } from '../core/ots-name.ts';
 import { catalogueName } from '../core/table-name.ts';
@@ -25,19 +25,19 @@ export interface FoundSources {
   statement: Statement;
   sources: Source[];
   ofOts: OtsSource[];
-  /** What people should know about what was found. */
+  /** Notices for the user. */
   notes: string[];
-  /** With the names of past states. Each comes after those that it reads. */
+  /** Views in dependency order, with their table references already rewritten. */
   views: View[];
-  /** Tables and views in their present states. */
+  /** Current definitions of the tables and views. */
   stored: StoredTable[];
-  /** Those of users that it calls. */
+  /** The user-defined functions that the query calls. */
   functions: StoredFunction[];
 }
 
 type Services = Pick<QueryServices, 'cluster' | 'database' | 'files' | 'store' | 'ots'>;
 
-/** @param target a table whose rows the query has as the table TARGET. Errors: all of SqlError. */
+/** @param target the table being changed, which the query reads as TARGET. Errors: all of SqlError. */
 export async function findSources(services: Services, user: SqlUser, sql: string, target?: string): Promise<FoundSources> {
   const { database, files, store } = services;
   const statement = await readStatement(database.connection, sql, { target });
@@ -75,7 +75,7 @@ export async function findSources(services: Services, user: SqlUser, sql: string
   };
 }
 
-/** A transaction can commit between two reads of the catalogue. So if views lead to further tables, all are read again together. */
+/** Reads all definitions from one snapshot. A transaction can commit between two reads, so if views add tables, all are read again. */
 async function findAtOnce(services: Services, user: SqlUser, statement: Statement, known: readonly string[]): Promise<Finder> {
   const found = new Finder(services, user);
   await found.load([...known, ...statement.names.map(catalogueName)]);
@@ -84,7 +84,7 @@ async function findAtOnce(services: Services, user: SqlUser, statement: Statemen
   return found.stored.size === size ? found : findAtOnce(services, user, statement, [...found.stored.keys()]);
 }
 
-/** Collects what statements name. A view is a statement too. */
+/** Collects the files, tables and functions that a statement references, following views. */
 class Finder {
   readonly files = new Map<string, NamedFiles>();
   readonly states: NamedState[] = [];
@@ -144,14 +144,14 @@ class Finder {
   }
 }
 
-/** Names of DuckDB are the same in capitals and small letters, but paths are not. */
+/** Refuses two paths that differ only in case, because DuckDB's table names are case-insensitive. */
 function refuseTwin(known: NamedFiles | undefined, { name, position }: NamedFiles): void {
   if (!known || known.name === name) return;
   const hint = "Name one of them with a function, such as read_csv('…').";
   throw new SqlError('InvalidSql', `${known.name} and ${name} differ only in capital letters`, { details: { position, hint } });
 }
 
-/** Its place would be one in the text of the view. */
+/** Names the view in an error and drops the position, which would refer to the view's text. */
 function inView(name: string, error: unknown): unknown {
   if (!(error instanceof SqlError)) return error;
   const { position: _, ...details } = error.details;

@@ -2,7 +2,7 @@ import { SqlError } from '../contract.ts';
 import { type FileFormat, formatOfName } from '../core/format-of-name.ts';
 import type { Source } from './open-source.ts';
 
-/** The format that all files of a table have. Errors: InputCorrupt, if they have several. */
+/** The common format of a table's files. Errors: InputCorrupt if they have different formats. */
 export function formatOf({ name: path, files, columns }: Pick<Source, 'name' | 'files' | 'columns'>): FileFormat {
   if (columns) return 'parquet';
   const formats = new Set(files.map((file) => formatOfName(file.path)));

@@ -2,17 +2,17 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { nodesIn, quoted } from '../../fuxi/client.ts';
 
 interface Functions {
-  /** They give the same value for the same arguments. */
+  /** Deterministic functions. */
   lasting: ReadonlySet<string>;
-  /** Such as `random` and `today`. Some can be called without brackets. */
+  /** Non-deterministic functions, such as `random` and `today`. Some can be called without parentheses. */
   changing: ReadonlySet<string>;
 }
 
-/** They ask for the time, but DuckDB lists them as lasting, or not at all. */
+/** Functions that read the clock, although DuckDB lists them as consistent or not at all. */
 const CLOCK = /^(age|current_(local)?(date|time|timestamp)|localtime(stamp)?)$/i;
 
 let known: Promise<Functions> | undefined;
-/** They are the same in every database, and it takes long to ask. */
+/** Cached: the functions are the same in every database, and listing them is slow. */
 const functions = (connection: DuckDBConnection): Promise<Functions> => (known ??= readFunctions(connection));
 
 async function readFunctions(connection: DuckDBConnection): Promise<Functions> {
@@ -25,13 +25,13 @@ async function readFunctions(connection: DuckDBConnection): Promise<Functions> {
   return { lasting: names(true), changing: names(false) };
 }
 
-/** Whether queries certainly have the same result each time they run over the same rows. */
+/** Whether the queries are certainly deterministic: the same input rows always give the same result. */
 export async function isRepeatable(connection: DuckDBConnection, queries: readonly string[]): Promise<boolean> {
   const { lasting, changing } = await functions(connection);
   for (const sql of queries) {
     const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
     const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: object[] };
-    // A pivot can't be described.
+    // DuckDB can't serialise a pivot.
     if (!statements) return false;
     const isLasting = nodesIn(statements).every(({ function_name: called, column_names: names, sample }) => {
       if (sample || CLOCK.test(String(called)) || (called !== undefined && !lasting.has(String(called)))) return false;

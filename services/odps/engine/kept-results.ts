@@ -1,6 +1,6 @@
 /**
- * Results of earlier queries. The same query over the same files has the same result, so it is not calculated again. A change of a table gives it other files, and a
- * file that is replaced gets another version. Results are files, since a user could read a table of another user's result in DuckDB.
+ * An LRU cache of query results, keyed by the query and the versions of its files. It needs no invalidation: a changed table has different files, and
+ * a replaced file has a new version. Results are stored as files, because any user could read a DuckDB table.
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { RESULT } from './run-query.ts';
 
 const RESULTS_MAX = 100;
 const ROWS_MAX = 10_000;
-/** Quicker queries just run again. */
+/** Faster queries are not cached. */
 const MS_MIN = 100;
 
 type AskedQuery = Pick<OpenQuery, 'connection' | 'sql' | 'tables' | 'views'>;
@@ -21,16 +21,16 @@ type AskedQuery = Pick<OpenQuery, 'connection' | 'sql' | 'tables' | 'views'>;
 export class KeptResults {
   readonly #directory: string;
   readonly #max: number;
-  /** The paths of the results. The one that was used last is at the end. */
+  /** Result paths by key, least recently used first. */
   readonly #files = new Map<string, string>();
 
-  /** @param directory is empty, and DuckDB may read it. @param max so many results are kept */
+  /** @param directory an empty directory that DuckDB may read. @param max the most results to cache */
   constructor(directory: string, max = RESULTS_MAX) {
     this.#directory = directory;
     this.#max = max;
   }
 
-  /** Leaves the result where `run` does, which only runs if there is none. */
+  /** Fills the RESULT table from the cache, or calls `run` on a miss. */
   async find(query: AskedQuery, values: readonly DuckDBValue[], run: () => Promise<void>): Promise<void> {
     const key = values.length === 0 ? keyOf(query) : undefined;
     if (key === undefined) return run();
@@ -47,7 +47,7 @@ export class KeptResults {
 
   async #keep(query: AskedQuery, key: string): Promise<void> {
     const path = join(this.#directory, `${newId()}.parquet`);
-    // The user has the answer, even if there is no room to keep it.
+    // A failure to cache, such as a full disk, must not fail the query.
     const isKept = await store(query, path).catch(() => false);
     if (!isKept || this.#files.has(key)) return rm(path, { force: true });
     this.#files.set(key, path);
@@ -59,14 +59,14 @@ export class KeptResults {
   }
 }
 
-/** @returns undefined if the files of the query can change under the same name and version */
+/** @returns undefined if a file of the query can change without a new version */
 function keyOf({ sql, tables, views }: AskedQuery): string | undefined {
   if (tables.length === 0 || !tables.every(({ source }) => source.isFixed)) return undefined;
   const read = tables.map(({ name, columns, source: { files, versions } }) => ({ name, columns, files, versions }));
   return JSON.stringify([sql, views, read]);
 }
 
-/** @returns whether it is a small result that would be the same the next time, and that Parquet can hold */
+/** Writes the result to `path`. @returns whether it can be cached: small, deterministic, and exact in Parquet */
 async function store({ connection, sql, views }: AskedQuery, path: string): Promise<boolean> {
   const [[rows]] = (await connection.runAndReadAll(`select count(*)::integer from ${RESULT}`)).getRows() as [[number]];
   if (rows > ROWS_MAX || !(await isRepeatable(connection, [sql, ...views.map((view) => view.query)]))) return false;
@@ -74,11 +74,11 @@ async function store({ connection, sql, views }: AskedQuery, path: string): Prom
   const columnsOf = async (from: string): Promise<string> =>
     JSON.stringify((await connection.runAndReadAll(`select column_name, column_type from (describe from ${from})`)).getRows());
   const columns = await columnsOf(RESULT);
-  // Parquet has shorter intervals.
+  // Parquet's intervals are less precise.
   return !columns.includes('INTERVAL') && columns === (await columnsOf(`read_parquet(${quoted(path)})`));
 }
 
-/** @returns false if another query has removed the file meanwhile */
+/** @returns false if another query has evicted the file meanwhile */
 const restore = ({ connection }: AskedQuery, path: string): Promise<boolean> =>
   connection.run(`create temp table ${RESULT} as from read_parquet(${quoted(path)})`).then(
     () => true,

@@ -2,12 +2,12 @@ import type { Database } from '../../fuxi/client.ts';
 
 export interface LastingDatabase<Kind extends Database> {
   get(): Promise<Kind>;
-  /** Undefined before its first user. */
+  /** Resolves to undefined if the database has not been opened yet. */
   opened(): Promise<Kind | undefined>;
   close(): Promise<void>;
 }
 
-/** Opens a database for its first user. After a fault of its own, DuckDB refuses all further work, and a new one is opened. */
+/** Opens a database on first use, and reopens it after a fatal error, since DuckDB then refuses all further work. */
 export function lastingDatabase<Kind extends Database>(open: () => Promise<Kind>): LastingDatabase<Kind> {
   let opening: Promise<Kind> | undefined;
   const get = async (): Promise<Kind> => {

@@ -11,13 +11,13 @@ type Services = Pick<QueryServices, 'store' | 'cluster'>;
 const parametersOf = ({ parameters }: StoredFunction, write = (name: string): string => name): string =>
   parameters.map(({ name, type }) => `${write(name)} ${type}`).join(', ');
 
-/** Those that the user may call. */
+/** Lists the functions that the user may call. */
 export const listFunctions = async ({ store, cluster }: Services, user: SqlUser): Promise<Cell[][]> =>
   (await store.functions.list())
     .filter(({ name }) => mayCall(user, name, cluster))
     .map((each) => [each.name, parametersOf(each), each.returns, each.language, each.owner]);
 
-/** A statement that makes the same function again. */
+/** Builds the statement that would recreate the function. */
 export async function definitionOfFunction({ store, cluster }: Services, user: SqlUser, name: string): Promise<string> {
   checkFunction(user, 'read', name, cluster);
   const [found] = await store.functions.read([name]);

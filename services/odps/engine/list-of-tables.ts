@@ -8,7 +8,7 @@ import type { QueryServices } from './open-query.ts';
 
 type Listed = TableSummary & { isWritable: boolean; isOfOts?: true };
 
-/** Columns of a list, and how each value is written in SQL. */
+/** The columns of a listing, each with a function that renders its value as SQL. */
 type Shown = Readonly<Record<string, (table: Listed) => string>>;
 
 const text = (value: string | null | undefined): string => (value == null ? 'null::varchar' : quoted(value));
@@ -22,7 +22,7 @@ const SHORT: Shown = {
   type: ({ isView, isOfOts }) => quoted(isOfOts ? 'ots' : isView ? 'view' : 'table'),
   comment: ({ comment }) => text(comment),
 };
-/** Two of them have the names that DuckDB gives them. */
+/** `column_names` and `column_types` are named as in DuckDB. */
 const LONG: Shown = {
   ...SHORT,
   is_view: ({ isView }) => String(isView),
@@ -33,8 +33,8 @@ const LONG: Shown = {
 };
 
 /**
- * The answer to `show tables` or `show all tables`, as a query. The list has what the user may read. The second leaves out the tables of OTS: only their items tell
- * their columns, and clients would take the keys for all of them.
+ * Builds the query that answers `show tables` or `show all tables`, with the tables that the user may read. `show all tables` omits OTS tables: only
+ * their items reveal their columns, and clients would mistake the keys for the full schema.
  */
 export async function listOfTables(
   services: Pick<QueryServices, 'store' | 'cluster' | 'ots'>,
@@ -50,7 +50,7 @@ export async function listOfTables(
     .filter(({ name }) => mayUse(user, 'read', name, cluster))
     .map((table) => ({ ...table, isWritable: !table.isView && mayUse(user, 'write', table.name, cluster) }));
   const row = (table: Listed): string => `(${Object.values(shown).map((write) => write(table))})`;
-  // Without any table, this one tells the types.
+  // A dummy row that fixes the column types when there are no tables.
   const none = { name: '', owner: '', rows: 0, bytes: 0, comment: null, isView: false, isWritable: false, columns: [] };
   const others = (ofOts ?? [])
     .map(({ name, items, bytes }): Listed => ({ ...none, name: `${OTS_SCHEMA}.${name}`, rows: items, bytes, isOfOts: true }))

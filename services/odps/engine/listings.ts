@@ -1,4 +1,4 @@
-/** Answers what people ask about tables and functions, such as `show tables`, as a query that reads no table. */
+/** Answers metadata statements such as `show tables` by rewriting them as a query over literal values. */
 import { quoted, quotedName } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import { readListing } from '../core/read-listing.ts';
@@ -46,7 +46,7 @@ const LISTS: Readonly<Record<OfTable, List>> = {
   definition: (table) => listQuery(OF_DEFINITIONS, [[table.name, definitionOf(table)]]),
 };
 
-/** @returns undefined for other statements, and where the name is none of the catalogue */
+/** @returns undefined for other statements, or if the name is not in the catalogue */
 export async function listingFor(
   services: Services,
   user: SqlUser,
@@ -65,7 +65,7 @@ export async function listingFor(
   if (listing.kind === 'function definition')
     return listQuery(OF_DEFINITIONS, [[listing.name, await definitionOfFunction(services, user, listing.name)]]);
   const [table] = await services.store.read([listing.name]);
-  // DuckDB describes views, because tables below them can change.
+  // Views are left to DuckDB to describe, because their underlying tables can change.
   if (!table || (listing.kind === 'columns' && table.query !== null)) return undefined;
   checkTable(user, 'read', table.name, services.cluster);
   return LISTS[listing.kind](table, services);
@@ -87,7 +87,7 @@ function listPartitions({ name, columns, partitionedBy, files }: StoredTable): s
   return `from (${listed}) order by ${keys.map((_, i) => i + 1).join(', ')}`;
 }
 
-/** A statement that makes the same table again. */
+/** Builds the statements that would recreate the table or view. */
 function definitionOf({ name, columns, partitionedBy, comment, query }: StoredTable): string {
   const { schema, table } = partsOf(name);
   const named = table === name ? quotedName(name) : `${quotedName(schema)}.${quotedName(table)}`;
@@ -106,7 +106,7 @@ function definitionOf({ name, columns, partitionedBy, comment, query }: StoredTa
   return [create, ...comments].join(';\n');
 }
 
-/** @param columns their types by their names */
+/** @param columns column types by name */
 function listQuery(columns: Readonly<Record<string, string>>, rows: readonly Cell[][]): string {
   const [names, types] = [Object.keys(columns).map(quotedName), Object.values(columns)];
   const cellText = (cell: Cell, i: number): string => `cast(${cell === null ? 'null' : quoted(String(cell))} as ${types[i]})`;

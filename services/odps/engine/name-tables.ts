@@ -1,4 +1,4 @@
-/** Finds the files, tables and past states that a statement names, and gives each of them one name for DuckDB. */
+/** Finds the files, tables and past table versions that a statement references, and gives each a single name in DuckDB. */
 import { createHash } from 'node:crypto';
 import type { Node } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
@@ -15,26 +15,26 @@ import { cutState, type NamedState } from './named-states.ts';
 import { TARGET } from './target.ts';
 
 export interface NamedFiles extends FileReading {
-  /** Of their table in the query. */
+  /** The name of their table in the query. */
   name: string;
-  /** In the text, from 1. */
+  /** 1-based position in the statement. */
   position: number;
 }
 
 export interface NamedTables {
   files: NamedFiles[];
-  /** What may be tables or views of the catalogue. In lower case, and with their schema if one is written. */
+  /** Names that may be catalogue tables or views: lowercase, and with the schema if one is written. */
   names: string[];
-  /** Those of `names` that may be tables of OTS. */
+  /** The subset of `names` that may be OTS tables. */
   otsNames: OtsName[];
   states: NamedState[];
   edits: Edit[];
 }
 
 export interface NamingOptions {
-  /** The table that the text has as TARGET. */
+  /** The table that the statement references as TARGET. */
   target?: string | undefined;
-  /** Makes the names of past states differ from those in other statements. */
+  /** A prefix that keeps the generated names of past versions distinct from those in other statements. */
   scope?: string;
 }
 
@@ -43,19 +43,19 @@ const FILES = /^(pangu|oss|file):\/\//;
 export const isReader = (part: Node): boolean =>
   part.type === 'TABLE_FUNCTION' && Object.hasOwn(READERS, String((part.function as Node).function_name).toLowerCase());
 
-/** @param parts of DuckDB's description of the statement, its root first */
+/** @param parts the nodes of DuckDB's syntax tree, root first */
 export function nameTables(sql: string, parts: readonly Node[], { target, scope = '' }: NamingOptions): NamedTables {
   const found: NamedTables = { files: [], names: [], otsNames: [], states: [], edits: [] };
   const bytes = Buffer.from(sql);
   let known: Token[] | undefined;
-  // Most statements need no edit, and a long one has many tokens.
+  // Tokenise lazily: most statements need no edit, and a long one has many tokens.
   const tokens = (): Token[] => (known ??= sqlTokens(sql));
   const tables = parts.filter((part) => isReader(part) || part.type === 'BASE_TABLE' || part.type === 'SHOW_REF');
   const references: (() => TableReference)[] = [];
   const aliased = parts.filter((part) => part.class === undefined && part.alias && part.table_name !== TARGET);
   const aliases = new Set(aliased.map(({ alias }) => String(alias).toLowerCase()));
   const ofCtes = new Set(cteReferences(parts[0]));
-  // The parser copies some subqueries.
+  // Deduplicate, because the parser copies some subqueries.
   for (const part of new Map(tables.map((part) => [`${part.query_location} ${part.table_name}`, part])).values()) {
     const before = Number(part.query_location ?? 0);
     const first = (): number => {
@@ -72,7 +72,7 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
       continue;
     }
     if (target !== undefined && part.table_name === TARGET) {
-      // The statement has given it its own name as an alias, unless the user has chosen one.
+      // The generated query uses the table's own name as the alias, unless the user chose one.
       const hasAlias = part.alias !== partsOf(target).table;
       if (hasAlias) aliases.add(String(part.alias).toLowerCase());
       else references.push(() => ({ first: first(), last: first() + 2, table: target, view: TARGET, hasAlias }));
@@ -80,7 +80,7 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
     }
     const written = [part.catalog_name, part.schema_name, part.table_name].filter(Boolean).map(String);
     const path = written.join('.');
-    // DuckDB takes any name with a slash for a file.
+    // DuckDB treats any name with a slash as a file.
     if (/[/\\]/.test(path)) {
       const position = placeOf(sql, before);
       if (!FILES.test(path) || written.length > 1) throw noFiles(path, position);

@@ -1,4 +1,4 @@
-/** A query can name a state of a table: `from t at (version => 3)`. DuckDB has only one state of each table. So each state becomes a table of its own. */
+/** Time travel: `from t at (version => 3)`. DuckDB holds only one version of a table, so each referenced version becomes its own table. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';
@@ -9,14 +9,14 @@ import type { StateChoice } from '../store/stored-table.ts';
 
 export interface NamedState {
   table: string;
-  /** Its name in the query. People can't write one with a slash. */
+  /** The generated table name. It contains a slash, which users can't write. */
   as: string;
   unit: 'VERSION' | 'TIMESTAMP';
-  /** SQL for the number or time. */
+  /** SQL expression for the version or timestamp. */
   wanted: string;
 }
 
-/** Takes `at (version => 3)` out of a query. @param table the place of the table's first token */
+/** Builds the edit that removes `at (version => 3)` from a query. @param table index of the table's first token */
 export function cutState(sql: string, tokens: readonly Token[], table: number, unit: NamedState['unit']): { wanted: string; edit: Edit } {
   const at = tokens.findIndex(
     (token, i) => i > table && is(token, 'at') && is(tokens[i + 1], '(') && is(tokens[i + 2], unit.toLowerCase()),
@@ -25,7 +25,7 @@ export function cutState(sql: string, tokens: readonly Token[], table: number, u
   return { wanted: sql.slice(arrow.end, close.start), edit: { start: tokens[at]!.start, end: close.end, text: '' } };
 }
 
-/** Errors: InvalidSql. */
+/** Evaluates the expression for the version or timestamp. Errors: InvalidSql. */
 export async function chooseState(connection: DuckDBConnection, { table, unit, wanted }: NamedState): Promise<StateChoice> {
   const isVersion = unit === 'VERSION';
   const value = isVersion ? `cast((${wanted}\n) as bigint)` : `epoch_ms(cast((${wanted}\n) as timestamptz))`;

@@ -4,12 +4,12 @@ import { SqlError } from '../contract.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { OpenQuery } from './open-query.ts';
 
-/** Gives columns the types that Parquet can hold. Errors: InvalidSql. */
+/** Maps the columns to types that Parquet can store. Errors: InvalidSql. */
 export async function storableColumns<Column extends Pick<TableColumn, 'name' | 'type'>>(
   { connection, directory }: Pick<OpenQuery, 'connection' | 'directory'>,
   columns: readonly Column[],
 ): Promise<Column[]> {
-  // Intervals within lists and structs would lose their microseconds unnoticed.
+  // Intervals inside lists and structs would silently lose their microseconds.
   const other = columns.find(({ type }) => type !== 'INTERVAL' && /\bUNION\(|\bINTERVAL\b/.test(type.replace(/"[^"]*"/g, '')));
   if (other) throw new SqlError('InvalidSql', `the column ${other.name} has a type that tables can't store: ${other.type}`);
   const path = join(directory, 'columns.parquet');

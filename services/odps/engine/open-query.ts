@@ -1,6 +1,6 @@
 /**
- * Prepares one run of a query: finds its files, decides how they are read, and makes a table of each path under exactly that name. So the statement runs as it is
- * written. Every run has a connection and a directory of its own, since tables of a connection are seen by no other, and an interruption ends only that run.
+ * Prepares one run of a query: finds its files, infers how to read them, and creates a table named exactly like each path, so the statement runs as
+ * written. Each run has its own connection and directory, so no other run sees its temporary tables, and an interrupt stops only this run.
  */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -42,62 +42,62 @@ import { inMiB, tooLarge } from './too-large.ts';
 export interface QueryServices extends OtsServices {
   database: Database;
   results: KeptResults;
-  /** Opened for the first query. */
+  /** Opened on first use. */
   planner(): Promise<Planner>;
-  /** Parts of Parquet files. */
+  /** Cache of parts of Parquet files. */
   local: LocalFiles;
   storage: Storage;
   files: FileServices;
   store: TableStore;
-  /** DuckDB may read it. */
+  /** The only directory that DuckDB may read. */
   scratchDirectory: string;
-  /** How much the files of one query may have together. */
+  /** Most input bytes for a query that runs in this process. */
   inputBytesMax: number;
-  /** How much a query of a quota group may read. */
+  /** Returns a quota group's limit on the bytes that one query reads. */
   limitOf(group: string): Promise<QueryLimit | undefined>;
-  /** Runs what is too large for this process. */
+  /** Runs queries that are too large for this process. */
   stages: StageRunner;
 }
 
 export interface OpenQuery extends QueryDescription {
   connection: DuckDBConnection;
-  /** The query to run, when the tables are filled. */
+  /** The query to run once the tables are filled. */
   sql: string;
   tables: QueryTable[];
   needed(): Promise<NeededByTable>;
-  /** Stores the rows of the tables. */
+  /** Fetches the tables' rows. */
   fill(): Promise<void>;
-  /** Makes the tables without rows, only to plan the query. */
+  /** Creates the tables without rows, only to plan the query. */
   plan(): Promise<void>;
-  /** Over the tables, each after those that it reads. */
+  /** Views over the tables, in dependency order. */
   views: View[];
-  /** What it has of the catalogue. */
+  /** Definitions of the catalogue tables and views that the query reads. */
   stored: StoredTable[];
-  /** Those of users that it calls. They only run in containers, and so does the query. */
+  /** User-defined functions that the query calls. They run only in containers, so the query then does too. */
   functions: StoredFunction[];
   planner(): Promise<Planner>;
   fetching: Fetching;
-  /** What people should know about how it ran. */
+  /** Notices for the user about how the query ran. */
   notes: string[];
   quotaGroup: string;
-  /** Why its quota group may not run it. */
+  /** Returns an error if the query exceeds its quota group's read limit. */
   overLimit(): Promise<SqlError | undefined>;
-  /** How much it reads. */
+  /** Bytes that the query reads. */
   bytes(): Promise<number>;
   size(): Promise<QuerySize>;
-  /** Only for this query. */
+  /** The query's private scratch directory. */
   directory: string;
-  /** Removes all that was stored for it. */
+  /** Releases the connection and deletes the query's files. */
   close(): Promise<void>;
 }
 
-/** What a statement that changes tables says about its query. */
+/** Options for a query that is part of a statement that changes tables. */
 export interface QueryOptions {
-  /** A table whose rows the query has as the table TARGET, to change them. */
+  /** The table being changed, which the query reads as TARGET. */
   target?: string;
-  /** How the files that it names are read. */
+  /** Overrides how the query's files are read. */
   files?: Pick<Source, 'format' | 'options' | 'named'>;
-  /** It will not run in this process. */
+  /** The query will run as a job, not in this process. */
   isJob?: boolean;
 }
 
@@ -171,7 +171,7 @@ export async function openQuery(
     let choosing: Promise<NeededByTable> | undefined;
     const needed = (): Promise<NeededByTable> => (choosing ??= chooseParts(opened));
     const bytes = async (): Promise<number> => bytesRead(opened.tables, await needed());
-    // Other nodes would count the files and rows of a change in other ways.
+    // Updates and deletes always run here, because other nodes would number the files and rows differently.
     const size = async (): Promise<QuerySize> => (target === undefined ? sizeOf(await bytes(), services.inputBytesMax) : 'small');
     const overLimit = async (): Promise<SqlError | undefined> => limitProblem(await bytes(), await services.limitOf(quotaGroup));
     const fill = async (): Promise<void> => {

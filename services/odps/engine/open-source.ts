@@ -1,4 +1,4 @@
-/** Files as a table of a query. */
+/** A set of files that a query reads as one table. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
   FileInput,
@@ -24,12 +24,12 @@ import { planReading } from './plan-reading.ts';
 import { tooLarge } from './too-large.ts';
 
 export type QueryTable = (SourceTable | SparseTable) & {
-  /** For instances that read a part of it. */
+  /** Describes the files, for the instances of a job that each read a part. */
   source: TableSource;
   partitioned?: PartitionedFiles | undefined;
-  /** What people should know about how the files are read. */
+  /** Notices for the user about how the files are read. */
   notes?: readonly string[];
-  /** Only of a table of OTS: how many items were copied when the query was opened. */
+  /** Set only for an OTS table: the number of items copied when the query was opened. */
   otsItems?: number;
 };
 
@@ -38,40 +38,40 @@ export interface TableSource {
   format: QueryTablePlan['format'];
   files: readonly string[];
   versions: readonly string[];
-  /** A file that has another content has another version. */
+  /** The versions identify immutable content. */
   isFixed: boolean;
   sizes: readonly number[];
   reading: TableReading;
   /** The query reads all columns. */
   isStar: boolean;
-  /** The places of files that the query does not need. Those of Parquet are left out in parts. */
+  /** Indexes of the files that the query does not need. Parquet is pruned by row group instead. */
   skipped: Set<number>;
 }
 
 export const isOfOts = ({ otsItems }: QueryTable): boolean => otsItems !== undefined;
 
-/** Of the files that the query needs. */
+/** Total size of the files that the query needs. */
 export const bytesOf = ({ source: { sizes, skipped } }: QueryTable): number =>
   sizes.reduce((sum, size, i) => (skipped.has(i) ? sum : sum + size), 0);
 
-/** Ends the fetching of files. Each run sets its own signal. */
+/** Holds the signal that aborts file fetches. Each run sets its own. */
 export interface Fetching {
   signal: AbortSignal;
 }
 
-/** Files that are one table in the query. */
+/** The files and options from which a query's table is opened. */
 export interface Source {
   name: string;
   files: readonly (FoundFile & Partial<Pick<TableFile, 'partition' | 'ranges'>>)[];
-  /** Of tables in the catalogue. */
+  /** Set for catalogue tables. */
   columns?: (StoredTable['columns'][number] & Pick<TableColumn, 'isVirtual'>)[];
   partitionedBy?: number[];
-  /** @default by the names of the files */
+  /** @default guessed from the file names */
   format?: TableSource['format'];
   options?: FileOptions;
-  /** Columns that are expected, besides those that the query names. They tell a header from data. */
+  /** Expected column names, besides those in the query. They help to tell a header from data. */
   named?: readonly string[];
-  /** If a job has decided it already. */
+  /** Set if a job has already inferred the schema. */
   reading?: TableReading;
 }
 
@@ -87,7 +87,7 @@ interface SourceOptions {
   used: UsedFiles;
 }
 
-/** Decides how files are read as a table. Their rows come when it is filled. */
+/** Infers how to read files as a table. Rows are fetched later, when the table is filled. */
 export async function openSource(
   { storage, inputBytesMax, files: { sharedDirectories = [] } }: SourceServices,
   connection: DuckDBConnection,
@@ -103,7 +103,7 @@ export async function openSource(
   const looked = filesOf(input, { files, versions, sizes }, () => fetching.signal.throwIfAborted());
   const parquet = looked.map((file, i) => {
     const { version, isFixed, size } = found[i]!;
-    // The files of tables never change.
+    // A catalogue table's files are immutable.
     return { ...file, version: columns ? 'table' : isFixed ? `${version} ${size}` : undefined };
   });
   const named = new Set([...facts.columns, ...(from.named ?? [])]);
@@ -134,7 +134,7 @@ export async function openSource(
   return { ...opened!, source, partitioned, notes };
 }
 
-/** Packed files have more text than bytes. */
+/** Enforces cancellation and the size limit while reading, because compressed files expand. */
 async function* watched(pieces: AsyncIterable<Piece>, bytesMax: number, fetching: Fetching): AsyncGenerator<Piece> {
   let bytes = 0;
   for await (const piece of pieces) {

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { declareFunctions, openPlanner, type Planner } from '../../fuxi/client.ts';
 import type { StoredFunction } from '../store/function-store.ts';
 
-/** Containers run the query. So this is for samples of its tables, and for its result. */
+/** Only for samples of the tables and for the result: the query itself runs in containers. */
 const MEMORY_MIB = 128;
 
 /**
- * Opens a DuckDB for one query that calls functions of users, because a database can't forget a function. It plans the query and reads its result, but never runs a
- * function. @param scratchDirectory where all that it reads is
+ * Opens a private DuckDB for a query that calls user-defined functions, since they can't be unregistered. It plans the query and reads its result,
+ * but never runs a function. @param scratchDirectory contains all files that it reads
  */
 export async function openWithFunctions(
   functions: readonly StoredFunction[],

@@ -3,8 +3,8 @@ import type { TableColumn } from '../core/table-columns.ts';
 import { typesByName } from './types-by-name.ts';
 
 /**
- * Gives each parameter that is assigned to a column the type of that column, because some clients send only values of the type that they are told.
- * @param columns by the indexes of the parameters
+ * Gives each parameter that is assigned to a column that column's type, because some clients send only the type that the server describes.
+ * @param columns by parameter index
  */
 export async function withColumnTypes(
   connection: DuckDBConnection,

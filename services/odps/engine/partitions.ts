@@ -1,4 +1,4 @@
-/** Files in partitions: those of tables, and those in directories such as `year=2026`. A query leaves out partitions by its conditions, before it fetches anything. */
+/** Partitioned files: of catalogue tables, or in directories such as `year=2026`. A query prunes partitions before it fetches anything. */
 import type { KnownRanges, Partitions } from '../../fuxi/client.ts';
 import { pathValue } from '../../tables/client.ts';
 import type { TableReading } from '../../tables/contract.ts';
@@ -8,11 +8,11 @@ import type { Source } from './open-source.ts';
 
 export interface PartitionedFiles {
   partitions: Partitions;
-  /** Of each file: the place of its partition. */
+  /** The partition index of each file. */
   places: number[];
 }
 
-/** @param named the columns that the query names, in lower case. @returns undefined if it can't leave out any partition */
+/** @param named the columns that the query references, in lowercase. @returns undefined if no partition can be pruned */
 export function findPartitions(
   { files, columns, partitionedBy = [] }: Pick<Source, 'files' | 'columns' | 'partitionedBy'>,
   reading: TableReading,
@@ -21,18 +21,18 @@ export function findPartitions(
   const ofPath = reading.columns.flatMap(({ name, isOfPath }) => (isOfPath ? [name] : []));
   const keys = columns ? partitionedBy.map((id) => columns.find((column) => column.id === id)!.name) : ofPath;
   if (!keys.some((name) => named.has(name.toLowerCase()))) return undefined;
-  const partitions = new Map<string, { place: number; values: (string | null)[] }>();
+  const partitions = new Map<string, { index: number; values: (string | null)[] }>();
   const places = files.map(({ path, partition }) => {
     const values = partition ?? keys.map((name) => pathValue(path, name));
     const key = JSON.stringify(values);
-    const known = partitions.get(key) ?? { place: partitions.size, values };
+    const known = partitions.get(key) ?? { index: partitions.size, values };
     partitions.set(key, known);
-    return known.place;
+    return known.index;
   });
   return { partitions: { columns: keys, values: [...partitions.values()].map(({ values }) => values) }, places };
 }
 
-/** What the catalogue knows of the values in a file. */
+/** A file's min/max statistics from the catalogue. */
 export function knownRanges({ ranges }: Partial<Pick<TableFile, 'ranges'>>, columns: StoredTable['columns']): KnownRanges {
   const known = columns.flatMap((column) => {
     const { min, max } = ranges?.[column.id] ?? {};

@@ -1,4 +1,4 @@
-/** Decides how the files of a path are read as a table. */
+/** Infers the schema and dialect of the files under a path. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { endOf, planParquet, type UsedFiles } from '../../fuxi/client.ts';
 import { pathColumns, planTable } from '../../tables/client.ts';
@@ -11,15 +11,15 @@ import type { Source } from './open-source.ts';
 interface ReadingOptions {
   format: FileFormat;
   files: Parameters<typeof endOf>[1][];
-  /** The columns that the query names, in lower case. */
+  /** The columns that the query references, in lowercase. */
   named: ReadonlySet<string>;
-  /** That an earlier run has asked for. */
+  /** Column types that an earlier run found to be needed. */
   types: Readonly<Record<string, string>> | undefined;
   directory: string;
   used: UsedFiles;
 }
 
-/** The options that formats other than CSV have. */
+/** The options that formats other than CSV accept. */
 const OPTIONS: Partial<Record<FileFormat, readonly string[]>> = { json: ['types', 'encoding'], parquet: [] };
 
 export async function planReading(
@@ -36,7 +36,7 @@ export async function planReading(
       ? await planParquet(connection, files, directory, (file) => endOf(used, file))
       : await planTable(files, format, named, { ...given, types: { ...types, ...given.types } });
   if (table.columns.length === 0) return { ...table, notes: [`${name} is empty`] };
-  // A column that the files have themselves is read there.
+  // A column in the files takes precedence over one from their paths.
   const ofPaths = pathColumns(files.map(({ path }) => path)).filter(({ name }) => !findColumn(table.columns, name));
   return { ...table, columns: [...table.columns, ...ofPaths] };
 }

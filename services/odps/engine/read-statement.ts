@@ -1,6 +1,6 @@
 /**
- * Reads a statement before it runs, with DuckDB's own parser: which files it names, and whether it may run at all. DuckDB would read files through many functions.
- * So only functions that are known to read none may stand where tables do, and a file is only read by its path.
+ * Parses a statement with DuckDB's parser before it runs, to find the files that it references and to decide whether it may run. Many DuckDB
+ * functions read files, so only an allowlist of table functions is accepted, and files can be read only by path.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Node, nodesIn, quoted } from '../../fuxi/client.ts';
@@ -13,18 +13,18 @@ import { type Mistake, mistakeIn, placeOf } from './errors.ts';
 import { isReader, type NamedTables, type NamingOptions, nameTables } from './name-tables.ts';
 
 export interface Statement extends Omit<NamedTables, 'edits'> {
-  /** The functions that it calls, in lower case. */
+  /** Names of the called functions, in lowercase. */
   calls: string[];
-  /** It only asks for columns and their types. */
+  /** The statement is a `describe`. */
   isDescription: boolean;
-  /** With the names that its tables have in DuckDB. */
+  /** The statement with its tables renamed for DuckDB. */
   edited: EditedSql;
-  /** The same as a query that can stand behind `create table … as`. */
+  /** The edited statement as a query that can follow `create table … as`. */
   query: string;
 }
 
 const TABLE_FUNCTIONS = new Set(['duckdb_functions', 'duckdb_types', 'generate_series', 'json_each', 'json_tree', 'range', 'unnest']);
-/** It plans another statement, and looks into files for that. */
+/** This function plans another statement, which reads files. */
 const REFUSED_FUNCTIONS = new Set(['json_serialize_plan']);
 
 export async function readStatement(connection: DuckDBConnection, sql: string, options: NamingOptions = {}): Promise<Statement> {
@@ -34,7 +34,7 @@ export async function readStatement(connection: DuckDBConnection, sql: string, o
   for (const part of parts) if (!isReader(part)) checkFunction(part, sql);
   const { edits, ...named } = nameTables(sql, parts, options);
   const edited = new EditedSql(sql, 0, sql.length, edits);
-  // Only the parser can tell that no function is left which reads files.
+  // Parse again: only the parser can confirm that the edits left no function that reads files.
   if (parts.some(isReader) || parsed !== sql)
     for (const part of nodesIn(await parse(connection, edited.sql))) checkFunction(part, edited.sql);
   const calls = parts.flatMap((part) => (part.class === 'FUNCTION' && !part.is_operator ? [String(part.function_name).toLowerCase()] : []));

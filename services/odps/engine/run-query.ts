@@ -6,12 +6,12 @@ import type { OpenQuery } from './open-query.ts';
 import { takeTurn } from './turns.ts';
 import { typesOfValues } from './types-of-values.ts';
 
-/** The result is stored here. Its name is none that people give to tables. */
+/** The temporary table that holds a query's result. Users don't give their tables such a name. */
 export const RESULT = quotedName('result of the query');
 
 /**
- * Runs a query to its end, and stores its result. DuckDB's own streams end without an error when a query fails half way, so nobody could tell a part of the rows
- * from all of them. What does not fit in memory is on disk.
+ * Runs a query to completion and materialises its result, spilling to disk if needed. DuckDB's streams end without an error when a query fails
+ * midway, so a partial result would look complete.
  */
 export async function runQuery(query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<void> {
   await whileOpen(query, signal, async () => {
@@ -22,7 +22,7 @@ export async function runQuery(query: OpenQuery, values: readonly DuckDBValue[],
   });
 }
 
-/** Does work that the signal ends. */
+/** Runs `work`, and interrupts DuckDB and file fetches when the signal aborts. */
 export async function whileOpen<Result>(
   { connection, fetching }: OpenQuery,
   signal: AbortSignal,
@@ -47,12 +47,12 @@ export const notesOf = ({ tables, notes }: OpenQuery): string[] => [
 export async function resultOf(query: OpenQuery, columns: readonly ResultColumn[], signal: AbortSignal): Promise<SqlAnswer> {
   const { connection } = query;
   const result = await connection.stream(`from ${RESULT}`);
-  // Where two columns have the same name, those of the table differ from those of the query.
+  // Keep the query's column names, because the RESULT table renames duplicates.
   const typed = columns.map(({ name }, i) => ({ name, type: result.columnType(i) }));
   return { command: 'SELECT', columns: typed, rows: portionsOf(result, signal), notes: notesOf(query) };
 }
 
-/** An interruption between two steps of DuckDB is lost, so it is repeated until the work has ended. */
+/** An interrupt between two DuckDB calls is lost, so it is repeated until the work ends. */
 function interruptOn(signal: AbortSignal, connection: DuckDBConnection): () => void {
   let repeating: NodeJS.Timeout | undefined;
   const interrupt = (): void => {
