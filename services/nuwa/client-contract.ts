@@ -36,7 +36,7 @@ export type Operation =
 export type Followed = { kind: 'snapshot'; nodes: NuwaNode[]; revision: number } | { kind: 'event'; event: NuwaEvent };
 
 export interface ReadOptions {
-  /** Read the local state of the next server, without asking the group. Cheaper, but may be outdated. @default false */
+  /** Read the connected server's local state, without consulting the quorum. Cheaper, but may be stale. @default false */
   stale?: boolean;
 }
 
@@ -78,7 +78,7 @@ export interface NuwaClient {
   follow(path: string, options?: { recursive?: boolean; signal?: AbortSignal }): AsyncIterable<Followed>;
   /** Registers `nuwa://<cluster>/<service>/<instance>` until this client is closed. Registers again if the session expires. Errors: BadArguments. */
   register(service: string, instance: string, info: ServiceInfo): Promise<Registration>;
-  /** Keeps an ephemeral node at any path in the same way. Creates missing parents. */
+  /** Keeps an ephemeral node at any path, and recreates it if the session expires. Creates missing parents. */
   present(path: string, value: Uint8Array): Promise<Presence>;
   /** Waits for the lock at this path, and holds it until `release` or until the session is lost. Errors: NoSession, and the reason of the signal. */
   lock(path: string, options?: LockOptions): Promise<HeldLock>;
@@ -139,7 +139,10 @@ export interface Registration {
 
 export interface Presence {
   readonly path: string;
-  /** The revision that created the current node; undefined while this client has no node there, as far as it knows. Grows with each session. */
+  /**
+   * The revision that created the current node, for use as a fencing token: it grows with each session. Undefined while this client has no node
+   * there, as far as it knows.
+   */
   readonly token: number | undefined;
   unregister(): Promise<void>;
 }

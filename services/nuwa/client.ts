@@ -73,7 +73,7 @@ export interface ConnectOptions {
   /** How long to wait for the first connection to a server. @default 30_000 */
   timeoutMs?: number;
   /**
-   * After an expiry, new ephemeral nodes and locks belong to a new session. What the expired one owned stays lost.
+   * After the session expires, create new ephemeral nodes and locks in a new session. Those of the expired session stay lost.
    * @default false: they fail with NoSession
    */
   renewsSession?: boolean;

@@ -62,7 +62,7 @@ export class MemoryNetwork {
     };
   }
 
-  /** Breaks every open connection between the two, as if a cable was unplugged and both ends noticed it. */
+  /** Breaks every open connection between `a` and `b`. Both ends notice at once. */
   cut(a: string, b: string): void {
     for (const channel of [...this.#channels]) if (channel.joins(a, b)) channel.break('the connection was cut');
   }

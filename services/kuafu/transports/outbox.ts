@@ -2,8 +2,8 @@ import { HEADER_BYTES, writeHeader } from '../core/frame.ts';
 import type { OutgoingFrame } from '../transport.ts';
 
 /**
- * Frames that will be written to a socket, with as few writes as possible: small pieces are copied into a slab, so that all small frames of a
- * turn become one piece; larger pieces are passed on without a copy.
+ * Batches frames for a socket into as few writes as possible: small pieces are copied into a slab, so that all small frames of a turn become one
+ * piece; larger pieces are passed on without a copy.
  */
 /** Copying 4 KiB costs about as much as one more entry in a writev. */
 const COPIED_BYTES_MAX = 4 * 1024;
@@ -12,8 +12,8 @@ const SLAB_BYTES = 256 * 1024;
 /** A slab with less space than this is not reused. */
 const SLAB_LEFT_BYTES_MIN = 4 * 1024;
 /**
- * Remaining slabs for the next writer, so that thousands of idle connections have none. At most this many connections write in one turn of the
- * event loop.
+ * Size of the pool of partly used slabs, which are shared so that thousands of idle connections hold none. At most this many connections write in one
+ * turn of the event loop.
  */
 const SLABS_MAX = 64;
 const slabs: Buffer[] = [];

@@ -35,9 +35,9 @@ export function transportsThrough(
 }
 
 /**
- * Channels to other machines through the proxy of this one (docs/design/kuafu.md). The process names its target in a first frame and then communicates
- * with that target directly, including TLS. Processes on this machine are connected directly, and so is everything while the proxy is down or
- * hangs (proxy-watch.ts).
+ * Transports that reach other hosts through this host's proxy (docs/design/kuafu.md). The process names its target in a first frame and then talks to
+ * that target end to end, including TLS. Processes on this host are connected directly, and so is everything while the proxy is down or hung
+ * (proxy-watch.ts).
  */
 function proxiedTransports(proxy: string, options: { tls?: TlsMaterial; log?: Logger; clock?: Clock } = {}): Transports {
   const { tls, log = silentLogger, clock = systemClock } = options;
@@ -113,7 +113,7 @@ function openSocket(path: string, address: string, signal: AbortSignal): Promise
   });
 }
 
-/** Whether this is a name or address of this machine. Determined again for each connection, because addresses can change. */
+/** Whether `text` is a name or IP address of this host. Determined again for each connection, because addresses can change. */
 function isHere(text: string): boolean {
   const host = hostOf(text);
   if (host === 'localhost' || host === hostOf(hostname())) return true;

@@ -5,23 +5,24 @@ import type { Logger } from '../../base/log.ts';
 import type { Channel, Detour } from '../transport.ts';
 
 /**
- * Monitors the proxy of this machine. If it is not running, connections are refused at once. If it hangs, its kernel still accepts connections,
- * and the only sign is that nothing is received.
+ * Monitors this host's proxy. If it is not running, connections are refused at once. If it hangs, the kernel still accepts connections for it, and
+ * the only sign is that nothing is received.
  *
- *   used --silent, and a direct connection worked, or a ping was not answered--> bypassed --it answers a ping--> used
+ * The proxy is bypassed when it stays silent while a direct connection works, or when it does not answer a ping. It is used again once it answers a
+ * ping. While it is bypassed, connections are made directly, and from time to time one also starts a ping in the background.
  *
- * While it is bypassed, connections are made directly. From time to time, a connection also starts a ping of the proxy in the background.
- * Channels through the proxy have a detour: if their peer is silent, the client connects directly, and the proxy is pinged to find out whether it
- * is the cause.
+ * Channels through the proxy have a detour: if their peer is silent, the client connects directly, and the proxy is pinged to find out whether it is
+ * the cause.
  */
 /**
- * A remote proxy has one second to answer before the local one bypasses it. The rest of the 3 s timeout of a connection is for connecting
- * directly.
+ * How long to wait for the proxy before also connecting directly. The local proxy itself gives a remote one a second; the rest of a connection's 3 s
+ * timeout is for the direct attempt.
  */
 export const PATIENCE_MS = 1_500;
 /** How often a proxy that was hanging is pinged. */
 const ASK_AGAIN_MS = 5_000;
 
+/** The two ways to connect to one target: through the proxy, or directly. */
 export interface Ways {
   /** Resolves when the other end has responded. Rejects with ProxyAbsent if there is no proxy; any other error is final. */
   through(signal: AbortSignal): Promise<Channel & { detour?: Detour | undefined }>;
@@ -32,7 +33,7 @@ export class ProxyAbsent extends Error {}
 
 export class ProxyWatch {
   readonly #path: string;
-  /** A first frame that a proxy answers at once. */
+  /** The ping: an opening frame that a proxy answers at once. */
   readonly #question: Uint8Array;
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -72,7 +73,7 @@ export class ProxyWatch {
       });
       const late = this.#clock.sleep(PATIENCE_MS, patience.signal, { ref: false }).then(
         () => undefined,
-        () => new Promise<never>(() => {}), // decided before
+        () => new Promise<never>(() => {}), // the race is already decided
       );
       const early = await Promise.race([proxied, late]);
       if (early) return early;
@@ -159,7 +160,7 @@ function giveUp(controller: AbortController, way: Promise<Channel>): void {
   );
 }
 
-/** Returns the connection that is ready first. A refusal by the proxy is final; if the direct way fails, this waits for the proxy. */
+/** Returns the connection that is ready first. A refusal by the proxy is final; if the direct attempt fails, this waits for the proxy. */
 async function firstOf(proxied: Promise<Channel>, direct: Promise<Channel>): Promise<{ channel: Channel; viaProxy: boolean }> {
   const one = proxied.then((channel) => ({ channel, viaProxy: true }));
   const other = direct.then((channel) => ({ channel, viaProxy: false }));

@@ -14,8 +14,8 @@ import { byteLength, Outbox } from './outbox.ts';
  */
 const CONGESTED_BYTES = 1024 * 1024;
 /**
- * This much is written at once, not only at the end of the turn. It corresponds to about sixty small calls, so splitting the write costs little,
- * and the peer can start to work on them while the rest of the turn runs here. With 512 parallel calls and a processor for each end, this almost
+ * Once this much is queued it is written immediately, before the end of the turn. It corresponds to about sixty small calls, so splitting the write
+ * costs little, and the peer can start on them while the rest of the turn runs here. With 512 parallel calls and a CPU for each end, this almost
  * doubles the throughput.
  */
 const EAGER_BYTES = 8 * 1024;
@@ -47,7 +47,7 @@ export class SocketChannel implements Channel {
   #events: ChannelEvents | undefined;
   #early: Frame[] = [];
   #unsent: Unsent | undefined;
-  /** The size with which this channel counts in the account. */
+  /** Bytes that this channel has charged to the budget for unsent data. */
   #counted = 0;
 
   constructor(socket: Socket, reader: FrameReader, peer: string, { pauses, binding }: { pauses: boolean; binding?: Uint8Array }) {

@@ -5,7 +5,7 @@ import type { Channel, Listener } from '../transport.ts';
 
 /** Functions that all socket transports share, to connect and to listen. */
 
-/** The kernel's check for a peer that vanished. Running calls have a faster one (see client/connection.ts). */
+/** TCP keepalive, to detect a vanished peer. Connections with running calls have a faster check (see client/connection.ts). */
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 30_000 };
 
 /** `ready`: the socket's event after which it can be used; `channelOf` may still throw if the peer is refused. */
@@ -42,7 +42,7 @@ export function connectThrough(
       try {
         resolve(channelOf(socket!));
       } catch (error) {
-        socket = undefined; // it says why, and closes by itself
+        socket = undefined; // do not destroy it: the refused channel sends its reason and closes itself
         fail(error);
       }
     });

@@ -15,14 +15,14 @@ import { connectThrough, KEEP_ALIVE, listenThrough, portOf } from './sockets.ts'
  * Node could close the connection itself if a certificate is invalid, but then the peer would never learn why. So the handshake is completed, the
  * certificate is checked before any frame is read or sent, and a refused peer gets the reason in a go-away.
  *
- * One server of a cluster is called by machines that do not have a certificate yet, to get one (`strangers`). It accepts peers without a
- * certificate, but not with an invalid one. Since they do not have the authority's certificate either, it sends its whole chain.
+ * One server of a cluster issues certificates to hosts that have none yet (option `strangers`). It accepts peers without a certificate, but not with
+ * an invalid one. Since they lack the authority's certificate too, it sends its whole chain.
  *
- * Data is read directly into attachments, as with TCP, on both sides (frame-reader.ts): receiving 1 GB takes 0.7 s of processor time, compared
- * with 1.0 s for a node:tls socket with `data` events.
+ * Data is read directly into attachments, as with TCP, on both sides (frame-reader.ts): receiving 1 GB takes 0.7 s of CPU time, compared with 1.0 s
+ * for a node:tls socket with `data` events.
  */
 const VERSIONS = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3' } as const;
-/** RFC 9266: a value that only the two ends of this connection know. */
+/** TLS channel binding (RFC 9266): a value that only the two ends of a connection know. */
 const BINDING = { label: 'EXPORTER-Channel-Binding', bytes: 32 };
 /** A peer must complete its handshake within this time. */
 const HANDSHAKE_TIMEOUT_MS = 5_000;

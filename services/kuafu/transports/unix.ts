@@ -9,8 +9,8 @@ import { SocketChannel } from './socket-channel.ts';
 import { connectThrough, listenThrough } from './sockets.ts';
 
 /**
- * Sockets in the file system. Whoever can open the file can connect, so only its owner can access it from the moment it is created. The file of a
- * killed process is replaced; one whose server answers is not.
+ * Unix domain sockets. Whoever can open the file can connect, so it is accessible only to its owner from its creation on. A stale socket of a killed
+ * process is replaced; one whose server answers is not.
  */
 /** The kernel's limit without the final zero: 108 bytes on Linux, 104 elsewhere. A longer path would be truncated, not refused. */
 const PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103;
@@ -51,7 +51,7 @@ export async function listenAtPath(address: string, onSocket: (socket: Socket) =
   }
   const listener = await listening;
   await chmod(path, 0o600);
-  return listener; // closing removes the file: libuv does
+  return listener; // libuv removes the file on close
 }
 
 function pathOf(address: string): string {

@@ -1,9 +1,9 @@
 import { NuwaError, TRANSACTION_OPERATIONS_MAX, VALUE_BYTES_MAX } from '../contract.ts';
 
 /**
- * Checks the types of arguments, for callers without a compiler that does. Each public method checks its arguments first, so that a mistake is
- * reported like any other error, by the method that was called and without calling a server. Only types are checked here. The servers check
- * values, such as the syntax of a path.
+ * Run-time type checks of the client's arguments, for callers without TypeScript. Each public method checks its arguments first, so that a mistake is
+ * reported like any other error, by the method that was called and without calling a server. Only types are checked here. The servers check values,
+ * such as the syntax of a path.
  */
 type Kind = 'boolean' | 'string' | 'integer' | 'positive' | 'signal' | 'mode';
 type Shape = Readonly<Record<string, Kind>>;

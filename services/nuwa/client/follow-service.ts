@@ -21,11 +21,11 @@ export interface ServiceFollower {
 }
 
 /**
- * Reports which instances of a service are up. A registration ends when its process ends it, or when Nuwa has not heard from that process for
- * `SESSION_TTL_MS_DEFAULT`. All parts of Feitian that act on the death of a node learn of it in this way, so they see the same nodes at the same time
- * (docs/design/node-death.md). While Nuwa does not answer, nothing is reported. A registration that cannot be read is logged and skipped.
+ * Reports which instances of a service are up. A registration ends when its process removes it, or when Nuwa has had no keepalive from that process
+ * for `SESSION_TTL_MS_DEFAULT`. All parts of Feitian that act on the death of a node learn of it in this way, so they see the same nodes at the same
+ * time (docs/design/node-death.md). While Nuwa does not answer, nothing is reported. An unreadable registration is logged and skipped.
  *
- * @returns after all present instances were reported; `ended` resolves when the following has ended.
+ * @returns after all current instances were reported; `ended` resolves when the watch has ended.
  */
 export function followService(
   nuwa: Pick<NuwaClient, 'follow'>,

@@ -3,10 +3,11 @@ import type { Logger } from '../../base/log.ts';
 import type { Followed, NuwaClient } from '../contract.ts';
 
 /**
- * Follows the children of a directory, or with `recursive` all nodes below it, in the background, and calls `take` with the first snapshot and all later changes.
+ * Follows the children of a directory, or with `recursive` all nodes below it, in the background, and calls `take` with the first snapshot and all
+ * later changes.
  *
- * @returns after the first snapshot was taken, or the signal aborted; `ended` resolves when the following has ended. Errors: BadPath, and errors
- * of `take` for the first snapshot. Later errors of `take` are logged and end the following.
+ * @returns after `take` has handled the first snapshot, or the signal aborted; `ended` resolves when the watch has ended. Errors: BadPath, and errors
+ * of `take` for the first snapshot. Later errors of `take` are logged and end the watch.
  */
 export async function keepFollowing(
   nuwa: Pick<NuwaClient, 'follow'>,

@@ -18,13 +18,13 @@ export interface RegistrationPort {
 }
 
 /**
- * Keeps an ephemeral node in existence as long as its client lives, for example the address of a service instance.
+ * Keeps an ephemeral node in existence as long as its client lives, for example the address of a service instance. It has two states:
  *
- *   held     the node is ours: its `createRevision` is the one that we got
- *   waiting  another process has registered the same name later than we did, which gives it priority; wait until its node is deleted
+ * - held: the node is ours, as its `createRevision` shows.
+ * - waiting: another process registered the same name later and takes priority; wait until its node is deleted.
  *
- * The first registration replaces an existing node, which must be left over from a predecessor. After an expired session it does not, because a
- * node that exists then was created after ours.
+ * The first registration replaces an existing node, which must be left over from a predecessor. After an expired session it does not, because a node
+ * that exists then was created after ours.
  */
 export class RegistrationKeeper implements Registration, Presence {
   readonly path: string;
@@ -34,7 +34,7 @@ export class RegistrationKeeper implements Registration, Presence {
   #value: Uint8Array;
   /** The revision that created our node, while it exists. */
   #held: number | undefined;
-  /** Makes changes one at a time, so that a late one cannot restore an old value. */
+  /** Serializes changes, so that a late one cannot restore an old value. */
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(path: string, value: Uint8Array, port: RegistrationPort, log: Logger) {

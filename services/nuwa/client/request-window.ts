@@ -2,13 +2,13 @@ import { REQUESTS_AHEAD_MAX } from '../contract.ts';
 import type { RequestId } from '../core/tree/command.ts';
 
 /**
- * Numbers the changes of a session. Servers keep the replies of all changes that may still be repeated, but only a limited number. So the highest
- * number is kept within that limit of the lowest one without a reply.
+ * Assigns request numbers to the writes of a session, by which servers deduplicate retries. Servers keep only a limited number of replies, so the
+ * highest number stays within that limit of the lowest unanswered one.
  */
 export class RequestWindow {
   readonly #session: string;
   #next = 1;
-  /** Sorted, because numbers are added in ascending order. */
+  /** Unanswered request numbers. Sorted, because they are added in ascending order. */
   readonly #open = new Set<number>();
   #waiting: (() => void)[] = [];
 

@@ -5,8 +5,8 @@ import { type NuwaClient, SERVICES_PATH } from '../contract.ts';
 import { ServiceDirectory } from './service-directory.ts';
 
 /**
- * Resolves `nuwa://cluster/service/[instance]` to the addresses of the registered instances. Each service that was requested once is followed, so
- * further lookups are local. If no instance is registered, waits a moment, because it may be restarting.
+ * Resolves `nuwa://cluster/service/[instance]` to the addresses of the registered instances. A service is watched from its first lookup on, so
+ * further lookups are local. If no instance is registered, waits briefly, because it may be restarting.
  */
 export function nuwaResolver(nuwa: NuwaClient, options: { cluster?: string; log?: Logger } = {}): Resolver {
   const { cluster, log = silentLogger } = options;

@@ -14,8 +14,8 @@ export type NuwaRpc = ServiceClient<typeof nuwaService>;
 export const TRY_TIMEOUT_MS = 2_500;
 
 /**
- * A server that waits for its group still answers pings. One that does not is hanging, which is noticed within twice this time. By then the other
- * servers have a new leader, if the old one is the problem. A shorter time would mistake pauses of a busy machine for a hang.
+ * Keepalive interval. A server that waits for its group still answers pings. One that does not is hung, which is noticed within twice this time. By
+ * then the other servers have a new leader, if the old one is the problem. A shorter time would mistake pauses of a busy host for a hang.
  */
 export const SILENCE_MS = 600;
 

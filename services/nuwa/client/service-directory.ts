@@ -41,7 +41,7 @@ export class ServiceDirectory {
     return instance === undefined ? this.#all : (this.#byInstance.get(instance) ?? []);
   }
 
-  /** Waits a moment for an address to appear. Errors: the reason why the service cannot be listed. */
+  /** Waits up to AWAIT_MS for an address to appear. Throws if the service cannot be listed. */
   async awaitAddresses(instance: string | undefined, signal?: AbortSignal): Promise<string[]> {
     const deadlineMs = performance.now() + AWAIT_MS;
     for (;;) {

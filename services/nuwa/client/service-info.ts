@@ -2,10 +2,7 @@ import { messageOf } from '../../base/errors.ts';
 import { parseAddress } from '../../kuafu/client.ts';
 import { NuwaError, parseServiceInfo, type ServiceInfo, serviceInfoSchema } from '../contract.ts';
 
-/**
- * Encodes what an instance registers about itself. Checks its address, which is for Kuafu or HTTP, so that nobody is sent to an invalid one.
- * Errors: BadArguments.
- */
+/** Encodes an instance's registration. Validates its Kuafu or HTTP address, so that no caller is sent to an invalid one. Errors: BadArguments. */
 export function encodeServiceInfo(info: ServiceInfo): Uint8Array {
   const { success, data, error } = serviceInfoSchema.safeParse(info);
   if (!success) throw new NuwaError('BadArguments', `invalid service info: ${messageOf(error)}`, { cause: error });
@@ -13,7 +10,7 @@ export function encodeServiceInfo(info: ServiceInfo): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(data));
 }
 
-/** Returns the address from the value of a node. Checks it, because anybody may have written it. Errors: the address is invalid. */
+/** Returns the address in a registration node's value. Throws if it is invalid, since any client may have written the node. */
 export function decodeServiceAddress(value: Uint8Array): string {
   const { address } = parseServiceInfo(value);
   assertCallable(address);
