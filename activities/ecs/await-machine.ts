@@ -8,12 +8,15 @@ import type { EcsServices } from './services.ts';
 
 const LOOK_MS = 100;
 const FAILURES_MAX = 3;
-/** Dayu starts a keeper again within this time. */
+/** Dayu restarts a keeper within this time. */
 const SILENT_MS_MAX = 30_000;
 const BOOT_MS_MAX: Record<Engine, number> = { kvm: 5 * 60_000, container: 5 * 60_000, emulation: 20 * 60_000 };
 
 export function createAwaitMachine(services: EcsServices) {
-  /** @returns the status of its keeper; null if the goal is `stopped`, and the keeper does not answer. Failures: GuestFailed. */
+  /**
+   * Polls the guest's keeper until the guest reaches `goal`. @returns the keeper's status; null if the goal is `stopped` and the keeper does not
+   * answer. Failures: GuestFailed.
+   */
   return ({ machine, goal }: { machine: Machine; goal: 'running' | 'stopped' }): Promise<KeeperStatus | null> =>
     beating(async ({ tell, sleep }) => {
       const limitMs = goal === 'running' ? BOOT_MS_MAX[machine.engine] : SHUTDOWN_MS_MAX + SILENT_MS_MAX;

@@ -1,4 +1,4 @@
-/** The files of machines in Pangu. */
+/** Activities for the disk files of guests in Pangu. */
 import { hasCode, unless } from '../../services/base/errors.ts';
 import { cloneDisk, layoutOf, listImages, Machines } from '../../services/ecs/client.ts';
 import { EcsError, imagePath, type Machine, snapshotPath } from '../../services/ecs/contract.ts';
@@ -7,19 +7,19 @@ import type { Create } from '../../services/ecs/work-contract.ts';
 import { beating } from '../beating.ts';
 import type { EcsServices } from './services.ts';
 
-/** What a disk is cloned from: a closed file, or the disk of a machine. */
+/** Source of a disk clone: a closed file, or the disk of the guest with this name. */
 export type DiskSource = { path: string } | { machine: string };
 
 export interface Origin extends DiskLayout {
-  /** For people. */
+  /** Display name. */
   name: string;
   source: DiskSource;
   bytes: number;
-  /** The machine that it belongs to. */
+  /** The guest that owns the source disk or snapshot. */
   machine?: Machine;
 }
 
-/** A keeper that has failed leaves the disk open for some seconds. */
+/** Retries while the disk is busy: a crashed keeper leaves it open for some seconds. */
 const BUSY = { pauseMs: 500, triesMax: 60 };
 
 export function createDiskActivities(services: EcsServices) {
@@ -45,7 +45,7 @@ export function createDiskActivities(services: EcsServices) {
       const machine = await machines.get(from.machine);
       if (machine.phase) throw new EcsError('NotPossible', `${machine.name} is being made or removed`);
       const { snapshot } = from;
-      // A clone has the kind of its source, so the layout of a disk that is in use need not be read.
+      // A clone has the same kind (VM or container) as its source, so there is no need to read the layout of a disk that is in use.
       const layout = machine.engine === 'container' ? { isBootable: false, root: { offset: 0, bytes: 0 } } : { isBootable: true };
       if (snapshot === undefined)
         return { ...layout, name: machine.name, source: { machine: machine.name }, bytes: machine.diskBytes, machine };
@@ -61,7 +61,7 @@ export function createDiskActivities(services: EcsServices) {
       };
     },
 
-    /** Does nothing if `to` exists. @returns why a running guest could not sync first. Failures: NotPossible. */
+    /** Does nothing if `to` exists. @returns why a running guest could not sync before the clone, or null. Failures: NotPossible. */
     cloneMachineDisk: ({ source, to, bytesMax }: { source: DiskSource; to: string; bytesMax: number }): Promise<string | null> =>
       beating(async ({ sleep }) => {
         for (let tries = 1; ; tries++) {

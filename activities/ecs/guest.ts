@@ -1,4 +1,4 @@
-/** Requests to the keeper of a machine. */
+/** Activities that call the keeper of a guest (the process that runs the guest on its node). */
 
 import { Context } from '@temporalio/activity';
 import { unless } from '../../services/base/errors.ts';
@@ -14,10 +14,10 @@ export function createGuestActivities(services: EcsServices) {
   const keepers = new Keepers(services);
   return {
     async cutMachinePower(machine: Machine): Promise<void> {
-      await (await keepers.of(machine))?.cutPower({ machine: machine.name }).catch(() => {}); // the next step waits for its end
+      await (await keepers.of(machine))?.cutPower({ machine: machine.name }).catch(() => {}); // the next step waits for the guest to stop
     },
 
-    /** @returns why the root file system has not grown */
+    /** @returns why the root file system could not be grown, or null */
     growMachineDisk: (machine: Machine): Promise<string | null> =>
       beating(async () => {
         const keeper = await keepers.of(machine);
@@ -28,7 +28,7 @@ export function createGuestActivities(services: EcsServices) {
     /** Failures: GuestFailed, NotPossible. */
     moveMachine: (machine: Machine): Promise<void> =>
       beating(async ({ check }) => {
-        if ((await new Machines(services.nuwa).get(machine.name)).node !== machine.node) return; // an earlier attempt has moved it
+        if ((await new Machines(services.nuwa).get(machine.name)).node !== machine.node) return; // an earlier attempt has migrated the guest
         const keeper = await keepers.of(machine);
         if (!keeper) throw new EcsError('GuestFailed', `its keeper on ${machine.node} does not answer`);
         await keeper

@@ -9,7 +9,7 @@ import { createRecordActivities } from './record.ts';
 import { createChangeMachineRule } from './rules.ts';
 import type { EcsServices } from './services.ts';
 
-/** The activities for machines on the task queue `feitian`. */
+/** The ECS activities on the task queue `feitian`. */
 export function createEcsActivities(services: EcsServices) {
   return withRefusals([EcsError, DayuError], {
     ...createRecordActivities(services),

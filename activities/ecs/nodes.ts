@@ -1,4 +1,4 @@
-/** Where a machine runs: its nodes, and its service in Dayu. */
+/** Activities for the placement of a guest: its nodes, and its service in Dayu. */
 import { unless } from '../../services/base/errors.ts';
 import { packDescriptor, Routes, uploadPackage } from '../../services/dayu/client.ts';
 import { careFacts, Keepers, Machines } from '../../services/ecs/client.ts';
@@ -11,16 +11,16 @@ import type { Holder } from '../run-lock.ts';
 import type { EcsServices } from './services.ts';
 
 export interface MachineFacts extends CareFacts {
-  /** Nodes on which Dayu runs its service. */
+  /** Nodes on which Dayu runs the guest's service. */
   placed: string[];
-  /** Of the keeper on its node, if that answers. */
+  /** Status of the keeper on the guest's node, if it answers. */
   status?: KeeperStatus | undefined;
-  /** What the routers say about ports of the machine that they can't open. */
+  /** Messages from routers that cannot open a port of the guest. */
   closedPorts: string[];
 }
 
 export interface RoomRequest extends Pick<Wanted, 'count' | 'cpu' | 'memoryMiB'> {
-  /** The machine that is placed anew, if it exists. What it takes of its node counts as free. */
+  /** The existing guest that is being placed again, if any. The resources that it holds on its node count as free. */
   machine?: Machine | undefined;
 }
 
@@ -32,7 +32,7 @@ export function createNodeActivities(services: EcsServices) {
     async findMachineRoom({ count, cpu, memoryMiB, machine }: RoomRequest): Promise<{ nodes: Candidate[]; siblings: Wanted['siblings'] }> {
       const [{ nodes }, all] = await Promise.all([fuxiMaster.nodes({}), machine?.group ? new Machines(nuwa).list() : []]);
       const own = machine && { counts: { [KEEPER_ROLE]: 1 }, cpu: machine.cpu, memoryMiB: machine.memoryMiB + OVERHEAD_MIB };
-      // Asking for more than is needed shows every node that has room.
+      // Requesting more instances than needed reveals every node with free capacity.
       const { nodes: room } = await fuxiMaster.placeServices({
         roles: [{ name: KEEPER_ROLE, count: count * nodes.length, cpu, memoryMiB: memoryMiB + OVERHEAD_MIB, onePerNode: count === 1 }],
         present: own && machine.node ? { [machine.node]: own } : {},
@@ -63,7 +63,7 @@ export function createNodeActivities(services: EcsServices) {
       };
     },
 
-    /** Registers the release for the present size, and opens the ports of the routers. @returns its version */
+    /** Registers a Dayu release for the guest's current size, and opens its router ports. @returns the version of the release */
     async registerMachine(machine: Machine): Promise<string> {
       const descriptor = descriptorOf(machine);
       if (!(await applicationIfAny(machine.name))?.releases.some(({ version }) => version === descriptor.version)) {
@@ -75,7 +75,7 @@ export function createNodeActivities(services: EcsServices) {
       return descriptor.version;
     },
 
-    /** Dayu forgets the keeper on a node. A node that is down ends it when it is back. */
+    /** Removes the keeper from a node in Dayu. If the node is down, it stops the keeper when it comes back. */
     async releaseMachineNode({ name, node, holder }: { name: string; node: string; holder: Holder }): Promise<void> {
       const application = applicationOf(name);
       if (await applicationIfAny(name)) await dayuMaster.place({ ...holder, application, node, configuration: 0, why: holder.workflowId });

@@ -1,4 +1,4 @@
-/** The lock of a machine, and its record from the beginning to the end. */
+/** Activities that lock a guest, and create, change and delete its record in Nuwa. */
 import { unless } from '../../services/base/errors.ts';
 import { Routes } from '../../services/dayu/client.ts';
 import { Machines } from '../../services/ecs/client.ts';
@@ -19,7 +19,7 @@ import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import { RouterPorts } from './router-ports.ts';
 import type { EcsServices } from './services.ts';
 
-/** A new machine, without what depends on the others. */
+/** A new guest's record, without the fields that are assigned when it is added, such as its address and ports. */
 export type Draft = Omit<Machine, 'revision' | 'address' | 'ports' | 'reaches' | 'phase' | 'wanted' | 'snapshots' | 'createdAtMs'>;
 /** Null removes a field. */
 export type MachineChange = { [Field in keyof Machine]?: Machine[Field] | null };
@@ -30,7 +30,7 @@ export function createRecordActivities(services: EcsServices) {
   const withoutNulls = (change: MachineChange): Partial<Machine> =>
     Object.fromEntries(Object.entries(change).map(([field, value]) => [field, value ?? undefined]));
   return {
-    /** @returns the records of those that exist. Failures: MachineBusy. */
+    /** @returns the records of the named guests that exist. Failures: MachineBusy. */
     async lockMachines({ names, holder }: { names: string[]; holder: Holder }): Promise<Machine[]> {
       for (const name of names) {
         const other = await takeRunLock(services, lockPath(name), holder);
@@ -43,7 +43,7 @@ export function createRecordActivities(services: EcsServices) {
       await Promise.all(names.map((name) => releaseRunLock(services, lockPath(name), holder)));
     },
 
-    /** All or none. Failures: MachineExists, QuotaExceeded, NoRoom. */
+    /** Adds all the records atomically. Failures: MachineExists, QuotaExceeded, NoRoom. */
     async addMachines({ drafts }: { drafts: Draft[] }): Promise<Machine[]> {
       await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, name)));
       await assertQuotaGroup(services, drafts[0]!.quotaGroup);
@@ -68,12 +68,15 @@ export function createRecordActivities(services: EcsServices) {
     changeMachine: ({ machine, change }: { machine: Named; change: MachineChange }): Promise<Machine> =>
       machines.update(machine, () => withoutNulls(change)),
 
-    /** For changes that take quota. Failures: QuotaExceeded. */
+    /** Applies a change that counts against the quota. Failures: QuotaExceeded. */
     async enlargeMachine({ machine, change }: { machine: Named; change: Partial<Machine> }): Promise<Machine> {
       return (await machines.admit((all) => [{ ...all.find(({ id }) => id === machine.id)!, ...change }]))[0]!;
     },
 
-    /** After its keepers are gone. `keepsDisks`: in the trash. @returns where the disk is then, and for how long */
+    /**
+     * Deletes the guest's routes, disks and record, once its keepers have stopped. `keepsDisks` moves the disks to the trash instead. @returns the
+     * disk's path in the trash, and its retention time
+     */
     async endMachine({ machine, keepsDisks }: { machine: Machine; keepsDisks: boolean }): Promise<{ path: string; keptMs: number } | null> {
       await new Routes(nuwa).setPorts(applicationOf(machine.name), {});
       await pangu.rm(directoryOf(machine), { recursive: true, force: true, skipTrash: !keepsDisks });
@@ -88,7 +91,7 @@ export function createRecordActivities(services: EcsServices) {
   };
 }
 
-/** A mistyped name must not get round the quotas. */
+/** A mistyped group name must not bypass the quotas. */
 async function assertQuotaGroup({ nuwa, fuxiMaster }: EcsServices, name: string): Promise<void> {
   if (name === DEFAULT_GROUP) return;
   const known = [...Object.keys(await new Machines(nuwa).quotas()), ...(await fuxiMaster.groups({})).groups.map((group) => group.name)];

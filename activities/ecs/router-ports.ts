@@ -3,7 +3,7 @@ import { EcsError, type Machine, type Named } from '../../services/ecs/contract.
 import { candidatePorts, routesOf } from '../../services/ecs/core/service.ts';
 import type { EcsServices } from './services.ts';
 
-/** The TCP ports of the routers, and where they lead. Routers on other computers say later if they can't open one. */
+/** Allocates the routers' TCP ports to guests. Only this host is checked: routers on other hosts report later if they can't open a port. */
 export class RouterPorts {
   readonly #used: Map<number, string>;
 

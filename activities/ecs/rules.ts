@@ -14,7 +14,10 @@ const NO_BRIDGE =
 const LOOK_MS = 50;
 const APPLY_MS_MAX = 10_000;
 
-/** @returns the record, other rules for the same connections, and the machines that have not confirmed the rule. Failures: UnknownMachine, NoRoom, NotPossible. */
+/**
+ * Adds or removes a firewall rule, and waits for the keepers to apply it. @returns the updated record, the rules that overlap this one (`beside`),
+ * and the guests that have not confirmed it (`silent`). Failures: UnknownMachine, NoRoom, NotPossible.
+ */
 export function createChangeMachineRule(services: EcsServices) {
   const machines = new Machines(services.nuwa);
   return async function changeMachineRule(rule: Rule): Promise<{ machine: Machine; beside: string[]; silent: string[] }> {

@@ -3,7 +3,7 @@ import type { DayuServices } from '../dayu/services.ts';
 import type { FuxiServices } from '../fuxi/services.ts';
 import type { RunLockServices } from '../run-lock.ts';
 
-/** Dependencies of the activities for machines. */
+/** Dependencies of the ECS activities. */
 export interface EcsServices extends RunLockServices, Pick<DayuServices, 'dayuMaster'>, Pick<FuxiServices, 'fuxiMaster' | 'pangu'> {
   kuafu: KuafuClient;
 }

@@ -4,14 +4,14 @@ import type { OtsStepRequest, otsWorkService } from '../../services/ots/work-con
 import { beating } from '../beating.ts';
 import { stepInPieces } from '../step-in-pieces.ts';
 
-/** Dependencies of the activities of tables. */
+/** Dependencies of the OTS activities. */
 export interface OtsServices {
   otsWork: ServiceClient<typeof otsWorkService>;
 }
 
 export function createOtsSteps({ otsWork }: OtsServices) {
   return {
-    /** Has a front do one step. Failures: WorkFailed. */
+    /** Runs one step of a background task on an OTS frontend. Failures: WorkFailed. */
     otsStep: (request: OtsStepRequest): Promise<WorkStep> =>
       stepInPieces(request, (piece, options) => otsWork.step(piece, options), ['WorkFailed']),
     otsAbandon: async (request: Parameters<typeof otsWork.abandon>[0]): Promise<void> => {

@@ -5,12 +5,12 @@ import { beating } from '../beating.ts';
 import type { RdsServices } from './services.ts';
 
 const LOOK_MS = 200;
-/** A keeper tries several times within this time. */
+/** How long a problem may last before the wait fails. A keeper retries several times within this time. */
 const PROBLEM_MS_MAX = 12_000;
-/** Longer than a failover. Copies and upgrades have no limit. */
+/** Longer than a failover. Time spent copying or upgrading data does not count. */
 const WAIT_MS_MAX = 120_000;
 
-/** @returns why an upgrade failed, if that was the goal. Failures: PostgresFailed. */
+/** Polls the keepers until the database reaches `goal`. @returns why the upgrade failed, if the goal is an upgrade. Failures: PostgresFailed. */
 export function createAwaitDatabase(services: RdsServices) {
   return function awaitDatabase({ name, goal }: { name: string; goal: Goal }): Promise<string | null> {
     return beating(async ({ tell, sleep }) => {

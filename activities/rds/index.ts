@@ -8,7 +8,7 @@ import { createPlanRestore } from './plan-restore.ts';
 import { createRecordActivities } from './record.ts';
 import type { RdsServices } from './services.ts';
 
-/** The activities for databases on the task queue `feitian`. */
+/** The RDS activities on the task queue `feitian`. */
 export function createRdsActivities(services: RdsServices) {
   return withRefusals([RdsError, DayuError], {
     ...createRecordActivities(services),

@@ -1,4 +1,4 @@
-/** Requests to the keepers of a database. */
+/** Activities that call the keepers of a database (the processes that run its Postgres instances). */
 import { Context } from '@temporalio/activity';
 import { hasCode } from '../../services/base/errors.ts';
 import { type KeeperClient, Keepers } from '../../services/rds/client.ts';
@@ -8,17 +8,17 @@ import type { Inspection } from '../../services/rds/keeper-contract.ts';
 import { beating } from '../beating.ts';
 import type { RdsServices } from './services.ts';
 
-/** As long as a failover may take. */
+/** How long to wait for a primary: the longest that a failover may take. */
 const PRIMARY_MS_MAX = 30_000;
 const AGAIN_MS = 500;
-/** Backups take as long as the data needs. A keeper that dies ends the call. */
+/** Effectively no timeout, because a backup's duration depends on the data size. The call fails if the keeper dies. */
 const CALL_MS_MAX = 7 * 86_400_000;
 
 const INSPECT_MS_MAX = 120_000;
 
 const patient = () => ({ timeoutMs: CALL_MS_MAX, signal: Context.current().cancellationSignal });
 
-/** Waits for a primary, and asks again while it refuses with NotPossible. */
+/** Calls `use` with the primary's keeper. Retries while there is no primary or the call fails with NotPossible. */
 function withPrimary<T>(services: RdsServices, database: Database, use: (keeper: KeeperClient, node: string) => Promise<T>): Promise<T> {
   const keepers = new Keepers(services);
   const untilMs = performance.now() + PRIMARY_MS_MAX;
@@ -38,13 +38,13 @@ function withPrimary<T>(services: RdsServices, database: Database, use: (keeper:
 
 export function createKeeperActivities(services: RdsServices) {
   return {
-    /** `database`: with the new values. @returns whether they need a restart. Failures: InvalidParameter. */
+    /** `database` must contain the new parameter values. @returns whether they need a restart. Failures: InvalidParameter. */
     checkDatabaseParameters: ({ database, changed }: { database: Database; changed: string[] }): Promise<boolean> =>
       withPrimary(services, database, async (keeper) => {
         return (await keeper.checkParameters({ database: database.name, parameters: settingsOf(database), changed })).needsRestart;
       }),
 
-    /** What the keepers that answer say, by node. Null for one that still runs a release of Feitian without this call. */
+    /** Inspection results of the keepers that answer, by node. Null for a keeper whose Feitian release lacks this call. */
     inspectDatabase: (database: Database): Promise<Record<string, Inspection | null>> =>
       beating(async () => {
         const keepers = new Keepers(services);
@@ -65,7 +65,7 @@ export function createKeeperActivities(services: RdsServices) {
         if (node !== to) await keeper.switchover({ database: database.name, to }, patient());
       }),
 
-    /** `isNew`: also if there is one. @returns why its trial restore failed. Failures: BackupFailed. */
+    /** `isNew` forces a new base backup even if one exists. @returns why the backup's test restore failed, or null. Failures: BackupFailed. */
     backUpDatabase: ({ database, isNew }: { database: Database; isNew: boolean }): Promise<string | null> =>
       withPrimary(
         services,

@@ -1,4 +1,4 @@
-/** Where a database runs: its nodes, and its service in Dayu. */
+/** Activities for the placement of a database: its nodes, and its service in Dayu. */
 
 import { unless } from '../../services/base/errors.ts';
 import { childrenOf, packDescriptor, parseSet, Routes, uploadPackage } from '../../services/dayu/client.ts';
@@ -17,20 +17,20 @@ import type { RdsServices } from './services.ts';
 export interface DatabaseFacts {
   /** All nodes of the cluster that are up. */
   up: string[];
-  /** Nodes on which Dayu runs the service, and those whose keeper answers. */
+  /** `placed`: nodes on which Dayu runs the service. `answering`: nodes whose keeper answers. */
   placed: string[];
   answering: string[];
   primary?: string;
   synchronous?: string;
-  /** Of Postgres, by node. */
+  /** Postgres version, by node. */
   versions: Record<string, string>;
-  /** Nodes that run with old parameters. */
+  /** Nodes that need a restart to apply changed parameters. */
   needRestart: string[];
-  /** Notes on settings of `alter system` that keepers have taken back. Absent in the histories of older versions. */
+  /** Notes on `alter system` settings that keepers have reverted. Absent in workflow histories of older versions. */
   revertedSettings?: string[];
-  /** Those with rows, as the primary last saw them. */
+  /** Non-empty unlogged tables, as the primary last saw them. */
   unloggedTables?: string[] | undefined;
-  /** Set if the tables of OTS are in it. */
+  /** Set if this database stores the OTS tables. */
   hasOtsTables?: true;
 }
 
@@ -39,11 +39,11 @@ export function createNodeActivities(services: RdsServices) {
   const applicationIfAny = (name: string) =>
     dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));
   return {
-    /** `before`: what the present instances take. Failures: NoRoom; ProgramMissing, if Patroni could not reach Nuwa. */
+    /** `before`: the resources of each current instance. Failures: NoRoom; ProgramMissing, if Patroni could not reach Nuwa. */
     async chooseDatabaseNodes({ before, ...wanted }: Wanted & { before: { cpu: number; memoryMiB: number } }): Promise<string[]> {
       const { staying, leaving, cpu, memoryMiB } = wanted;
       const { nodes } = await fuxiMaster.nodes({});
-      // With one instance for each node, the answer is every node that has room.
+      // Requesting one instance per node reveals every node with free capacity.
       const { nodes: roomy } = await fuxiMaster.placeServices({
         roles: [{ name: KEEPER_ROLE, count: nodes.length, cpu, memoryMiB, onePerNode: true }],
         present: Object.fromEntries(staying.map((node) => [node, { counts: { [KEEPER_ROLE]: 1 }, ...before }])),
@@ -80,12 +80,12 @@ export function createNodeActivities(services: RdsServices) {
       };
     },
 
-    /** Registers the release for the present size, and opens the ports of the routers. @returns its version */
+    /** Registers a Dayu release for the database's current size, and opens its router ports. @returns the version of the release */
     async registerDatabase(database: Database): Promise<string> {
       const descriptor = descriptorOf(database);
       const packed = await packDescriptor(descriptor);
       await uploadPackage(pangu, packed);
-      // An earlier version of Feitian may have made this release. That one works too.
+      // An earlier version of Feitian may have registered this release, which works just as well.
       await dayuMaster.registerRelease({ descriptor, digest: packed.digest, bytes: packed.bytes }).catch(unless('VersionExists'));
       await new Routes(nuwa).setPorts(descriptor.name, { [ROUTES.port]: database.port, [ROUTES.readPort]: database.readPort });
       return descriptor.version;
@@ -101,7 +101,7 @@ export function createNodeActivities(services: RdsServices) {
         );
     },
 
-    /** Dayu forgets the instance on a node. Its files are deleted within a minute, or when the node is back. */
+    /** Removes the instance from a node in Dayu. Its files are deleted within a minute, or when the node comes back. */
     async releaseDatabaseNode({ name, node, holder }: { name: string; node: string; holder: Holder }): Promise<void> {
       const application = applicationOf(name);
       if (await applicationIfAny(name)) await dayuMaster.place({ ...holder, application, node, configuration: 0, why: holder.workflowId });

@@ -10,7 +10,10 @@ import type { RdsServices } from './services.ts';
 
 const FLUSH_MS_MAX = 5 * 60_000;
 
-/** `note`: what the restored database has, and what it may lack. Failures: UnknownDatabase, NoMoment, BackupFailed. */
+/**
+ * Plans a point-in-time restore. `note` tells the user what the restored database will contain and what it may lack. Failures: UnknownDatabase,
+ * NoMoment, BackupFailed.
+ */
 export function createPlanRestore(services: RdsServices) {
   return function planRestore(restore: Restore): Promise<{ draft: Draft; note: string }> {
     return beating(async () => {
@@ -37,7 +40,7 @@ export function createPlanRestore(services: RdsServices) {
   };
 }
 
-/** Lets the source archive its newest log, so that the last seconds can be restored too. @returns why that failed */
+/** Makes the source archive its newest WAL, so that the last seconds can be restored too. @returns why that failed, if it did */
 async function flush(services: RdsServices, source: Database): Promise<string | undefined> {
   const primary = await new Keepers(services).primary(source);
   if (!primary) return 'it has no primary';

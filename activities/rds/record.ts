@@ -1,4 +1,4 @@
-/** The lock of a database, and its record from the beginning to the end. */
+/** Activities that lock a database, and create, change and delete its record in Nuwa. */
 
 import { unless } from '../../services/base/errors.ts';
 import { isPortFree } from '../../services/base/listen-at.ts';
@@ -30,7 +30,7 @@ export function createRecordActivities(services: RdsServices) {
     /** Failures: DatabaseExists, NoRoom. */
     async addDatabase({ draft, id, nodes }: { draft: Draft; id: string; nodes: string[] }): Promise<Database> {
       const found = await records.find(draft.name);
-      if (found) return found; // of an earlier attempt
+      if (found) return found; // created by an earlier attempt
       await assertNoOtherService(services, draft.name);
       const port = await choosePort(services, draft, id);
       if (draft.origin && takesPlaceOf(draft.name, draft.origin)) {
@@ -44,15 +44,15 @@ export function createRecordActivities(services: RdsServices) {
 
     changeDatabase: ({ name, change }: { name: string; change: RecordChange }): Promise<Database> => records.change(name, change),
 
-    /** Deletes what Patroni knows of a version that no instance runs. */
+    /** Deletes Patroni's state for a major version that no instance runs. */
     forgetDatabaseVersion: (version: Pick<Database, 'id' | 'version'>): Promise<void> =>
       deleteTree(nuwa, `${GUESTS_PATH}/${scopeOf(version)}`),
 
-    /** After its instances are gone. `keepsBackups`: for 30 days. */
+    /** Deletes the database's routes and record, once its instances have stopped. `keepsBackups` retains the backups for 30 days. */
     async endDatabase({ database, keepsBackups }: { database: Database; keepsBackups: boolean }): Promise<void> {
       await new Routes(nuwa).setPorts(applicationOf(database.name), {});
       if ((await records.find(database.name))?.id === database.id) await records.remove(database, Date.now());
-      // If its store is away, the record stays among the removed ones, and the workers try again later.
+      // If the backup store is unreachable, the record stays in the list of removed databases, and the workers retry later.
       if (!keepsBackups) await beating(() => purgeDatabase({ nuwa, pangu }, database).catch(() => {}));
     },
   };
@@ -65,7 +65,7 @@ async function assertNoOtherService({ dayuMaster }: RdsServices, name: string): 
     throw new RdsError('DatabaseExists', `the database would be the service ${application}, which is another one; choose another name`);
 }
 
-/** The ports of removed databases stay free for a restore. Routers on other machines say later if they can't open a port. */
+/** The ports of removed databases stay reserved for a restore. Routers on other hosts report later if they can't open a port. */
 async function choosePort({ nuwa, dayuMaster }: RdsServices, { port: wanted }: Draft, id: string): Promise<number> {
   const records = new Records(nuwa);
   const portsOf = (databases: Database[]) =>

@@ -3,9 +3,9 @@ import type { DayuServices } from '../dayu/services.ts';
 import type { FuxiServices } from '../fuxi/services.ts';
 import type { RunLockServices } from '../run-lock.ts';
 
-/** Dependencies of the activities for databases. */
+/** Dependencies of the RDS activities. */
 export interface RdsServices extends RunLockServices, Pick<DayuServices, 'dayuMaster'>, Pick<FuxiServices, 'fuxiMaster' | 'pangu'> {
   kuafu: KuafuClient;
-  /** Kuafu addresses of the servers of Nuwa. */
+  /** Kuafu addresses of the Nuwa servers. */
   nuwaServers: readonly string[];
 }

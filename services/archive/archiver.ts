@@ -1,9 +1,10 @@
 /**
- * The archiver of a database: it stores the log as Postgres hands it over, makes a base backup every day, and removes data older than
- * the configured number of days.
+ * Continuous archiving of one Postgres server: stores each WAL file that Postgres hands over, makes a base backup every day, and removes data past
+ * the retention period.
  *
- * While the archive can't be written, Postgres keeps its log and tries again, so its disk fills. The archiver says so in its status at once. When the disk is
- * nearly full it lets Postgres drop log that was never stored: a hole in the archive is better than a database that stops. It then begins a new series.
+ * While the archive is unwritable, Postgres keeps its WAL and retries, so its disk fills. The archiver reports this in its status at once. When the
+ * disk is nearly full, it lets Postgres drop WAL that was never stored, because a gap in the archive is better than a stopped database. It then
+ * starts a new series (a gapless run of WAL with its base backups).
  */
 import { readdir, readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -44,33 +45,33 @@ export interface ArchiverOptions {
   cluster: string;
   databaseUrl: string;
   dataDir: string;
-  /** The user that Postgres runs as, if it is not ours. */
+  /** The user that Postgres runs as, if it differs from this process's user. */
   runAs: UserIds | undefined;
   store: BackupStore;
-  /** How far back every moment can be restored. */
+  /** Retention period for point-in-time restores. */
   keepMs(): number;
   /** The series to continue. @default a new one */
   series?: string;
   /** Called when a new series starts. Pass its id as `series` at the next start. */
   onSeries?: (series: string) => void;
-  /** For a database with standbys, in place of `series`: continues its newest series, also on a new timeline. @default false */
+  /** Alternative to `series` for a database with standbys: continues the database's newest series, even on a new timeline. @default false */
   followsTimelines?: boolean;
   onStatus: (status: ArchiveStatus) => void;
   log: Logger;
   /** @default a day */
   baseEveryMs?: number;
-  /** How often to check the database and the work that is due. @default 30 s */
+  /** How often to poll the database and check for due work. @default 30 s */
   lookEveryMs?: number;
   /**
-   * When Postgres's disk has less free space than this, log that cannot be stored is dropped. @default 512 MiB, as much as Postgres uses for its
-   * log anyway
+   * When Postgres's disk has less free space than this, WAL that cannot be stored is dropped. @default 512 MiB, as much as Postgres uses for WAL
+   * anyway
    */
   freeBytesMin?: number;
 }
 
 type Part = 'log' | 'look' | 'base';
 
-/** After a look has failed, for example during a restart of the database. */
+/** Delay before retrying a failed poll, for example during a restart of the database. */
 const LOOK_AGAIN_MS = 2_000;
 
 export class Archiver {
@@ -85,12 +86,15 @@ export class Archiver {
   #older: Series[] = [];
   #lookNow = new AbortController();
   #opening: Promise<Series> | undefined;
-  /** Base backups are made one at a time. */
+  /** Serializes base backups. */
   #turn: Promise<void> = Promise.resolve();
   #quiet: QuietSince;
-  /** What fails at present: to store the log, to reach the database or the store, or to make base backups. One can fail while the others work. */
+  /**
+   * Current failures: storing WAL (`log`), reaching the database or the store (`look`), or making base backups (`base`). Each can fail while the
+   * others work.
+   */
   readonly #problems = new Map<Part, NonNullable<ArchiveStatus['problem']>>();
-  /** Log was dropped, so the next file that is stored begins a new series. */
+  /** WAL was dropped, so the next stored file starts a new series. */
   #hasHole = false;
 
   constructor(options: ArchiverOptions) {
@@ -98,7 +102,7 @@ export class Archiver {
     this.#sql = connectForBackup(options.databaseUrl);
   }
 
-  /** `answers`: false if the caller answers the requests of Postgres, and passes the files to `take`. */
+  /** Pass `answers: false` if the caller serves Postgres's archive requests itself and passes the files to `archiveFile`. */
   start({ answers = true } = {}): void {
     const { dataDir, runAs, log } = this.#options;
     const { signal } = this.#stopping;
@@ -106,7 +110,7 @@ export class Archiver {
     this.#work = [...answering, this.#keepLooking()].map((work) => work.catch((error) => log.error({ error }, 'archive.broken_off')));
   }
 
-  /** Makes a base backup now, after the one that is under way. Resolves when it can be restored. `isNew`: also if the series has one. */
+  /** Makes a base backup after any running one, unless the series already has one and `isNew` is false. Resolves when it can be restored. */
   async backUp(isNew: boolean): Promise<void> {
     await this.#inTurn(async () => {
       const series = await this.#open();
@@ -119,7 +123,7 @@ export class Archiver {
   /** Resolves when everything that was committed so far is in the archive. */
   async flush(): Promise<void> {
     const series = await this.#open();
-    // Without a change, Postgres would not close the file, whose time says how far the archive reaches.
+    // Without a write, Postgres would not switch the segment, whose modification time marks how far the archive reaches.
     await this.#sql`select pg_logical_emit_message(false, 'feitian', '')`;
     const [closed] = await this.#sql`select pg_walfile_name(pg_switch_wal() - 1) as segment`;
     await this.#untilStored(series, closed!.segment as string);
@@ -137,7 +141,7 @@ export class Archiver {
     await this.#sql.end({ timeout: 1 });
   }
 
-  /** Postgres deletes the file when this returns `ok`. */
+  /** Archives one WAL file. Postgres deletes the file when this returns `ok`. */
   async take(file: string, path: string): Promise<string> {
     try {
       await this.#store(file, path);
@@ -160,7 +164,7 @@ export class Archiver {
     let series = await this.#open();
     const known = series.log.get(file);
     if (known && !this.#hasHole) {
-      // Postgres asks again when it missed the answer.
+      // Postgres repeats a request whose answer it missed.
       if (await isSameLogFile(store, known, path)) return;
       if (this.#options.followsTimelines && (await this.#isAbandoned(file, series))) return;
       log.warn({ file, series: series.id }, 'archive.other_bytes');
@@ -172,8 +176,8 @@ export class Archiver {
   }
 
   /**
-   * A standby can have the beginning of a segment that a cut-off primary has filled and archived. No restore reads either copy. Postgres's own history counts,
-   * because the archive may not have the newest one yet.
+   * Whether a segment lies on an abandoned timeline. A standby can have the start of a segment that a partitioned primary has filled and archived. No
+   * restore reads either copy. Uses Postgres's own history file, because the archive may not have the newest one yet.
    */
   async #isAbandoned(file: string, { segmentBytes }: Series): Promise<boolean> {
     const directory = join(this.#options.dataDir, 'pg_wal');
@@ -185,7 +189,7 @@ export class Archiver {
   /** Returns the series that is being written. Fails when the archive or the database cannot be reached; the next file tries again. */
   async #open(): Promise<Series> {
     const { store } = this.#options;
-    // This file is made when archiving is switched on. If it is missing, this is not the chosen directory: perhaps its disk is not mounted.
+    // The marker is created when archiving is enabled. If it is missing, this is the wrong directory: perhaps its disk is not mounted.
     const marker = await readJson(store, MARKER, markerSchema);
     if (!marker) throw new ArchiveError('NotPossible', 'the archive directory does not exist: is its disk mounted?');
     if (this.#series) return this.#series;

@@ -1,9 +1,9 @@
 /**
- * A base backup: a copy of the database's files while it is in use, made by the steps of Postgres's manual ("Making a Base Backup Using the Low Level API").
- * The files change while they are copied, so the copy alone is no database. Replaying the log from the backup's start to its end makes it one.
+ * A base backup: an online copy of the database's files, made as in Postgres's manual ("Making a Base Backup Using the Low Level API"). The files
+ * change while they are copied, so the copy is consistent only after replaying the WAL from the backup's start to its end.
  *
- * It is one `files.tar.gz`, which `tar` can read, and a `manifest.json` with the length and SHA-256 of every file. The manifest is written last: a base backup
- * without one is unfinished and counts for nothing.
+ * A backup consists of `files.tar.gz`, which `tar` can read, and `manifest.json` with the length and SHA-256 of every file. The manifest is written
+ * last: a backup without one is unfinished and is ignored.
  */
 import { createHash } from 'node:crypto';
 import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
@@ -40,10 +40,10 @@ export interface BaseBackupOptions {
   sql: postgres.Sql;
   dataDir: string;
   store: BackupStore;
-  /** Prefix of its two files in the store; ends with a slash. */
+  /** Prefix of the backup's two files in the store; ends with a slash. */
   prefix: string;
   segmentBytes: number;
-  /** Resolves when the log up to this segment is in the archive. */
+  /** Resolves when the WAL up to this segment is in the archive. */
   untilStored: (segment: string) => Promise<void>;
   signal: AbortSignal;
 }
@@ -73,7 +73,7 @@ export async function takeBaseBackup(options: BaseBackupOptions): Promise<BaseMa
   if (!firstSegment || !timeline) throw new ArchiveError('Damaged', `the backup label of Postgres has no start:\n${label}`);
   const lastSegment = segmentBefore(lsn, Number(timeline), segmentBytes);
   await untilStored(lastSegment);
-  // Rounded up, because moments within the backup cannot be restored from it.
+  // Rounded up, because a point in time during the backup cannot be restored from it.
   const manifest = { endedMs: at.getTime() + 1, firstSegment, lastSegment, postgres: server!.version as string, files };
   await writeJson(store, `${prefix}${MANIFEST}`, manifest);
   return manifest;
@@ -110,7 +110,7 @@ async function* tarOfData(dataDir: string, files: CopiedFile[]): AsyncGenerator<
 
 async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: string; isDirectory: boolean }> {
   const entries = await readdir(join(dataDir, parent), { withFileTypes: true }).catch((error) => {
-    if (hasErrno(error, 'ENOENT')) return []; // a database that was dropped meanwhile; the log also records that
+    if (hasErrno(error, 'ENOENT')) return []; // the database was dropped meanwhile, which the WAL also records
     throw error;
   });
   for (const entry of entries) {
@@ -128,8 +128,8 @@ async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: st
 }
 
 /**
- * Copies as many bytes as the file had when it was opened. The log repeats all changes made since: so later growth is left out, and if the file
- * was cut, zeros fill the rest.
+ * Copies as many bytes as the file had when it was opened. WAL replay redoes all later changes, so growth is ignored and a truncated file is padded
+ * with zeros.
  */
 async function* tarOfFile(dataDir: string, path: string, files: CopiedFile[]): AsyncGenerator<Buffer> {
   let file: FileHandle;
@@ -166,7 +166,7 @@ function* tarOfText(path: string, text: string | Buffer, files: CopiedFile[]): G
   files.push({ path, bytes: content.length, sha256: createHash('sha256').update(content).digest('hex') });
 }
 
-/** Postgres writes this file in place. Two identical reads in a row show that it was not being written. */
+/** Reads a file that Postgres overwrites in place. Two identical reads in a row show that the read was not torn. */
 async function readWhole(path: string): Promise<Buffer> {
   for (let last = await readFile(path); ; ) {
     const again = await readFile(path);

@@ -1,4 +1,4 @@
-/** The archive of a Postgres, for other rooms: writing it, and restoring moments from it. */
+/** Public interface of the Postgres archive: continuous archiving and point-in-time restore. */
 export { Archiver } from './archiver.ts';
 export {
   adoptCollations,

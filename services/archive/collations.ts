@@ -1,9 +1,9 @@
 /**
- * Keeps indexes right when the files of a Postgres meet another version of ICU or of the C library, which may sort text differently.
+ * Keeps indexes correct when a data directory is opened with another version of ICU or the C library, which may sort text differently.
  *
- * Postgres records the version of each collation in its catalog, so every copy of the files has that record. It only warns when the version differs, and goes on
- * with indexes that miss rows. Here the affected indexes are rebuilt, and the new versions are recorded last. Until then the record says UNKNOWN_VERSION, so
- * an interrupted rebuild is repeated with whichever build comes next.
+ * Postgres records each collation's version in its catalog, so every copy of the files has that record. On a mismatch Postgres only warns, and keeps
+ * using indexes that miss rows. This file rebuilds the affected indexes and records the new versions last. Until then the recorded version is
+ * UNKNOWN_VERSION, so any build of Postgres that comes next repeats an interrupted rebuild.
  */
 import type postgres from 'postgres';
 import { messageOf } from '../base/errors.ts';
@@ -17,7 +17,7 @@ export type InDatabase = <T>(name: string, use: (sql: Sql) => Promise<T>) => Pro
 
 export interface Collation {
   oid: number;
-  /** Quoted where necessary. `"default"` is that of the database. */
+  /** Quoted where necessary. `"default"` is the database's default collation. */
   name: string;
   recorded: string;
   /** Null if this build lacks the collation's library. */
@@ -26,12 +26,12 @@ export interface Collation {
 
 const UNKNOWN_VERSION = 'unknown';
 const DEFAULT_OID = 100;
-/** Lower ones belong to what `initdb` has made. */
+/** Lower OIDs belong to objects created by `initdb`. */
 const FIRST_USER_OID = 16_384;
 
 export const hasChanged = ({ recorded, actual }: Collation): boolean => recorded !== actual;
 
-/** The collations of a database that have a version and are in use. Postgres records no dependency for the body of a function. */
+/** The versioned collations that a database uses. Function bodies are searched as text, because Postgres records no dependencies for them. */
 export async function collationsInUse(sql: Sql): Promise<Collation[]> {
   const rows = await sql<Collation[]>`
     with bodies as materialized (select prosrc from pg_proc where oid >= ${FIRST_USER_OID} and prosrc ilike '%collate%')
@@ -45,7 +45,7 @@ export async function collationsInUse(sql: Sql): Promise<Collation[]> {
   return [...rows];
 }
 
-/** Records that no build can trust the indexes with these collations. */
+/** Marks the versions of these collations as unknown, so that every build of Postgres rebuilds their indexes. */
 export async function invalidateCollations(sql: Sql, collations: readonly Pick<Collation, 'name'>[]): Promise<void> {
   for (const { name } of collations)
     if (name === '"default"') await sql`update pg_database set datcollversion = ${UNKNOWN_VERSION} where datname = current_database()`;
@@ -53,8 +53,8 @@ export async function invalidateCollations(sql: Sql, collations: readonly Pick<C
 }
 
 /**
- * Makes all databases fit this build. Nobody else may use them meanwhile. `beforeRebuild` runs when other servers can see that a database's indexes will
- * change. @returns how many indexes were rebuilt. Errors: NotPossible.
+ * Rebuilds the indexes of all databases for the collation versions of this Postgres build. Needs exclusive access. `beforeRebuild` runs once other
+ * servers can see that a database's indexes will change. @returns how many indexes were rebuilt. Errors: NotPossible.
  */
 export async function adoptCollations(inDatabase: InDatabase, beforeRebuild?: () => Promise<void>): Promise<number> {
   const [databases, isOtherBuild] = await inDatabase(
@@ -111,14 +111,20 @@ async function adoptIn(sql: Sql, database: string, beforeRebuild?: () => Promise
   return rebuilt;
 }
 
-/** Whether the catalog comes from a build with other libraries. Asks for one collation of each recorded version, because there are nearly a thousand. */
+/**
+ * Whether the catalog comes from a build with other collation libraries. Samples one collation per recorded version, because there are nearly a
+ * thousand.
+ */
 export async function hasOtherVersions(sql: Sql): Promise<boolean> {
   const found = await sql`select from (select min(oid) as oid, collversion from pg_collation group by collprovider, collversion) samples
     where collversion is not null and collversion <> pg_collation_actual_version(oid)`;
   return found.length > 0;
 }
 
-/** Another major version may have other rules for letters and their case. This rebuilds the indexes that can depend on them. @returns how many. Errors: NotPossible. */
+/**
+ * Rebuilds the indexes that can depend on Unicode character classes and case mapping, which may differ between major versions. @returns how many were
+ * rebuilt. Errors: NotPossible.
+ */
 export async function rebuildForUnicode(sql: Sql, database: string): Promise<number> {
   await liftLimits(sql);
   const affected = sql`indexprs is not null or indpred is not null or (0 <> any (indcollation) and ${FIRST_USER_OID} <= any (indclass))`;
@@ -128,7 +134,7 @@ export async function rebuildForUnicode(sql: Sql, database: string): Promise<num
 async function rebuild(sql: Sql, affected: postgres.Fragment, context: string): Promise<number> {
   const found = await sql`select indexrelid::regclass::text as name from pg_index join pg_class c on c.oid = indexrelid
     where indexrelid >= ${FIRST_USER_OID} and relkind = 'i' and relpersistence <> 't' and indisvalid and (${affected})`;
-  // Functions of an index run as the owner of its table, and may rely on the usual search path.
+  // Index functions run as the table's owner, and may rely on the default search path.
   for (const { name } of found)
     await sql.unsafe(`set search_path = "$user", public; reindex index ${name}; reset search_path`).catch((cause) => {
       const advice = cause.code === '23505' ? '. Delete or change the rows that are equal' : '';
@@ -149,7 +155,7 @@ async function assertPartitionsHold(sql: Sql, oids: string, context: string): Pr
     if (bounds === null) continue;
     await sql.unsafe(`create function pg_temp.misplaced() returns bigint security definer set row_security = off
       return (select count(*) from only ${name} where not (${bounds}))`);
-    // Expressions are the code of a user, which must not run as a superuser.
+    // Partition expressions are user code, which must not run as a superuser.
     if (hasExpressions) await sql.unsafe(`alter function pg_temp.misplaced owner to ${owner}`);
     const [row] = await sql.unsafe('select pg_temp.misplaced() as count');
     await sql.unsafe('drop function pg_temp.misplaced');

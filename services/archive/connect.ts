@@ -1,4 +1,4 @@
-/** Connections to Postgres for backups. They may also lead through a pooler such as PgBouncer, which shares the connections of a server between clients. */
+/** Postgres connections for backups. They also work through a connection pooler such as PgBouncer. */
 import postgres from 'postgres';
 
 type Sql = postgres.ISql;
@@ -19,7 +19,7 @@ export function connectForBackup(url: string): postgres.Sql {
   });
 }
 
-/** Time limits of the server or the user, which would end a long backup. */
+/** Disables the timeouts of the server or the role, which would abort a long backup. */
 const NO_LIMITS = {
   statement_timeout: '0',
   lock_timeout: '0',
@@ -28,7 +28,7 @@ const NO_LIMITS = {
   idle_session_timeout: '0',
 };
 
-/** Make the text of values independent of the server's settings. */
+/** Settings that make the text format of values independent of the server's configuration. */
 const FORMATS = {
   timezone: 'UTC',
   datestyle: 'ISO, YMD',
@@ -38,21 +38,21 @@ const FORMATS = {
   synchronize_seqscans: 'off',
 };
 
-/** Sets those of the settings that this version of Postgres has. `isLocal`: until the end of the transaction. */
+/** SQL that applies the settings, skipping any that this Postgres version lacks. `isLocal`: only until the end of the transaction. */
 function statementFor(settings: Readonly<Record<string, string>>, isLocal: boolean): string {
   const values = Object.entries(settings).map(([name, value]) => `('${name}', '${value}')`);
   return `select set_config(name, wanted.value, ${isLocal}) from (values ${values.join(', ')}) as wanted (setting, value)
     join pg_settings on lower(name) = wanted.setting`;
 }
 
-/** Lifts the time limits of a connection to the server itself. */
+/** Disables the timeouts of a direct (not pooled) connection. */
 export async function liftLimits(sql: Sql): Promise<void> {
   await sql.unsafe(statementFor(NO_LIMITS, false));
 }
 
 /**
- * Prepares a transaction that writes or reads the text of tables. The settings are not sent when the connection starts, because poolers reject unknown
- * ones. They end with the transaction, so the pooler's next client does not get them.
+ * Sets up a transaction that dumps or loads tables as text. The settings are not sent as startup parameters, because poolers reject unknown ones.
+ * They end with the transaction, so the pooler's next client does not inherit them.
  */
 export async function prepareTransaction(sql: Sql): Promise<void> {
   await sql.unsafe(statementFor({ ...NO_LIMITS, ...FORMATS }, true));

@@ -1,14 +1,14 @@
 /**
- * Names of the files of Postgres's write-ahead log (WAL). The log is one long sequence of bytes, cut into segments of equal length. A segment is named by 24 hex
- * digits: its timeline, then the upper and the lower half of its number. An address in the log (LSN) is written as `16/B374D848`.
+ * File names of Postgres's write-ahead log (WAL). The WAL is one long byte sequence, cut into segments of equal length. A segment's name has 24 hex
+ * digits: its timeline, then the upper and the lower half of its segment number. A position in the WAL (LSN) is written as `16/B374D848`.
  */
 const SEGMENT = /^[0-9A-F]{24}$/;
 /** The default of Postgres; a database can be created with another size. */
 export const SEGMENT_BYTES = 16 * 1_048_576;
-/** Each value of the upper half stands for 4 GiB of log. */
+/** Each value of the upper half covers 4 GiB of WAL. */
 const BYTES_OF_UPPER = 0x1_0000_0000;
 
-/** Whether a file is a segment. Other files of the log, such as `00000002.history`, are small notes of Postgres. */
+/** Whether a file is a WAL segment, as opposed to a metadata file such as `00000002.history`. */
 export const isSegment = (file: string): boolean => SEGMENT.test(file);
 
 export const timelineOf = (segment: string): number => Number.parseInt(segment.slice(0, 8), 16);
@@ -19,7 +19,7 @@ export function nextSegment(segment: string, segmentBytes: number): string {
   return segment.slice(0, 8) + hex(isLast ? upper + 1 : upper) + hex(isLast ? 0 : lower + 1);
 }
 
-/** The segment that holds the byte before an address: the last one that is needed to read the log up to there. */
+/** The segment that holds the byte before `lsn`: the last one needed to read the WAL up to there. */
 export function segmentBefore(lsn: string, timeline: number, segmentBytes: number): string {
   const [upper, lower] = lsn.split('/').map((digits) => BigInt(`0x${digits}`)) as [bigint, bigint];
   const segment = ((upper << 32n) + lower - 1n) / BigInt(segmentBytes);
@@ -29,12 +29,12 @@ export function segmentBefore(lsn: string, timeline: number, segmentBytes: numbe
 
 const hex = (value: number | bigint): string => value.toString(16).toUpperCase().padStart(8, '0');
 
-/** Says where a segment is in the log, whatever its timeline. Sorting places sorts by position. */
+/** A segment's position in the WAL: its name without the timeline. Positions sort as strings. */
 export const placeOf = (segment: string): string => segment.slice(8);
 
 export const onTimeline = (timeline: number, place: string): string => hex(timeline) + place;
 
-/** The place of the segment that holds the byte at an address. */
+/** The position of the segment that holds the byte at `lsn`. */
 export function placeAt(lsn: string, segmentBytes: number): string {
   const [upper, lower] = lsn.split('/').map((digits) => Number.parseInt(digits, 16)) as [number, number];
   return hex(upper) + hex(Math.floor(lower / segmentBytes));

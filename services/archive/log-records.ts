@@ -1,6 +1,6 @@
 /**
- * Reads the records of Postgres's write-ahead log, as far as a restore needs them. The layout is that of `xlog_internal.h`, `xlogrecord.h` and `xact.h` in
- * Postgres 15 to 18, on a little-endian machine: pages of 8 KiB with a header each, and in them records that may continue on the next page.
+ * Parses the records of Postgres's write-ahead log, as far as a restore needs them. The layout follows `xlog_internal.h`, `xlogrecord.h` and `xact.h`
+ * of Postgres 15 to 18, little-endian: 8 KiB pages, each with a header, containing records that may continue on the next page.
  */
 import { ArchiveError } from './contract.ts';
 
@@ -22,7 +22,7 @@ const LOG = { switch: 0x40, backupEnd: 0x50 };
 const PREPARE = 0x10;
 /** Commit, prepare, abort, commit prepared, abort prepared. */
 const TRANSACTION_ENDS = [0x00, PREPARE, 0x20, 0x30, 0x40];
-/** Bytes of the headers that can stand before the data of a record without blocks, by their first byte. Those of the data itself come last. */
+/** Sizes of the headers that can precede the data of a record without blocks, by their first byte. The main data header comes last. */
 const HEADER_BYTES: Readonly<Record<number, number>> = { 252: 5, 253: 3, 254: 5, 255: 2 };
 const DATA_HEADER_MIN = 254;
 const POSTGRES_EPOCH_US = 946_684_800_000_000n;
@@ -38,14 +38,14 @@ export class RecordReader {
   /** The record that continues on the next page. */
   #open: { lsn: bigint; head: Buffer; missingBytes: number } | undefined;
 
-  /** Takes the pages in their order. @returns the records that end on this one. Errors: Damaged. */
+  /** Parses the next page; pages must come in order. @returns the records that end on this page. Errors: Damaged. */
   read(page: Buffer): LogRecord[] {
     const [flags, address, restBytes] = [page.readUInt16LE(2), page.readBigUInt64LE(8), page.readUInt32LE(16)];
     const records: LogRecord[] = [];
     let at = flags & PAGE.isLong ? PAGE.longHeaderBytes : PAGE.headerBytes;
     const open = this.#open;
     this.#open = undefined;
-    // Without this flag, a crash has cut the open record off, and it does not count.
+    // Without this flag, a crash truncated the open record, which is then ignored.
     if (flags & PAGE.continues) {
       if (open && open.missingBytes !== restBytes) throw damaged(address);
       const missingBytes = restBytes - (PAGE_BYTES - at);

@@ -1,9 +1,9 @@
 /**
- * Which moments of the past an archive can restore, and from which of its files.
+ * Computes which points in time an archive can restore, and from which files.
  *
- * A database is restored from a base backup, which is a copy of its files, and the log from there on. So each base backup starts a span of
- * moments: from the end of the backup to the first gap in the log. A *series* is what one database wrote while it was archived without a break.
- * Log of one series cannot continue another. Within a series, a span follows the newest timeline (timelines.ts).
+ * A restore needs a base backup and the WAL from there on. So each base backup starts a *span* of restorable time, from the end of the backup to the
+ * first gap in the WAL. A *series* is what one database wrote during a period of uninterrupted archiving; the WAL of one series cannot continue
+ * another. Within a series, a span follows the newest timeline (timelines.ts).
  */
 import { formatTime } from '../base/units.ts';
 import { ArchiveError } from './contract.ts';
@@ -12,48 +12,48 @@ import { following, type History } from './timelines.ts';
 
 export interface BaseBackup {
   id: string;
-  /** When it ended, by the clock of the database: the first moment that it can bring back. */
+  /** When the backup ended, by the database's clock: the earliest point in time that it can restore. */
   endedMs: number;
-  /** The part of the log that is needed to make its files consistent. */
+  /** The range of WAL segments needed to make the backup consistent. */
   firstSegment: string;
   lastSegment: string;
 }
 
 export interface LogFile {
-  /** Its name in Postgres. */
+  /** The file's name in `pg_wal`. */
   file: string;
   /** When Postgres last wrote to the file. Everything that was committed before is in this file or in earlier ones. */
   writtenMs: number;
-  /** Its name in the store. */
+  /** The file's name in the store. */
   name: string;
 }
 
 export interface Series {
-  /** Starts with the time of its creation, so ids sort by age. */
+  /** Starts with the creation time, so ids sort by age. */
   id: string;
   /** Name of the cluster. */
   cluster: string;
   segmentBytes: number;
   bases: readonly BaseBackup[];
   log: ReadonlyMap<string, LogFile>;
-  /** Of the newest timeline, if the series has its history file. */
+  /** History of the newest timeline, if the series has its history file. */
   history?: History;
   /** Nothing was committed between the end of `segment` and `untilMs`. */
   quiet?: { segment: string; untilMs: number };
 }
 
-/** Moments that can be restored. */
+/** A time range that can be restored from one base backup. */
 export interface Span {
   series: Series;
   base: BaseBackup;
   fromMs: number;
   toMs: number;
   segments: readonly LogFile[];
-  /** Set when this file of the log is missing although later ones exist. */
+  /** The first missing WAL segment, if later ones exist. */
   missing?: string;
 }
 
-/** The spans of all base backups whose log is complete, oldest first. */
+/** The spans of all base backups that have the WAL to become consistent, oldest first. */
 export function spansOf(series: readonly Series[]): Span[] {
   const spans = series.flatMap((each) => each.bases.map((base) => spanOf(each, base)));
   return spans.filter((span) => span !== undefined).sort((a, b) => a.fromMs - b.fromMs);
@@ -78,8 +78,8 @@ function spanOf(series: Series, base: BaseBackup): Span | undefined {
 }
 
 /**
- * The span to restore a moment from: that of the newest possible base backup, which needs the least log. Errors: NoMoment, with the moments that
- * can be restored.
+ * The span from which to restore a point in time: that of the newest suitable base backup, which needs the least WAL. Errors: NoMoment, listing the
+ * restorable ranges.
  */
 export function spanFor(series: readonly Series[], moment: number | 'latest', show = formatTime): Span {
   const spans = spansOf(series);
@@ -92,7 +92,7 @@ export function spanFor(series: readonly Series[], moment: number | 'latest', sh
   throw new ArchiveError('NoMoment', `${show(moment)} cannot be restored${why}. The archive has ${describeMoments(joined(spans), show)}`);
 }
 
-/** Merges overlapping spans into continuous ranges of moments. */
+/** Merges overlapping spans into continuous time ranges. */
 export function joined(spans: readonly Pick<Span, 'fromMs' | 'toMs'>[]): { fromMs: number; toMs: number }[] {
   const result: { fromMs: number; toMs: number }[] = [];
   for (const { fromMs, toMs } of spans) {
@@ -108,8 +108,8 @@ export function describeMoments(moments: readonly { fromMs: number; toMs: number
 }
 
 /**
- * What can be deleted while every moment since `sinceMs` can still be restored: base backups, by series and id, and names of log files. A base
- * backup is needed until a newer one has ended before `sinceMs`. The series of the newest complete base backup is never deleted.
+ * The base backups and WAL files that can be deleted while every point in time since `sinceMs` stays restorable. A base backup is needed until a
+ * newer one has ended before `sinceMs`. The series of the newest complete base backup is never deleted.
  */
 export function expired(series: readonly Series[], sinceMs: number): { bases: { series: string; id: string }[]; log: string[] } {
   const spans = spansOf(series);

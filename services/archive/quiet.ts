@@ -1,19 +1,19 @@
 /**
- * An idle database writes no log, so the archive would seem to end at the last change. This finds out how long nothing has been committed.
+ * Detects how long nothing has been committed. An idle database writes no WAL, so the archive would otherwise seem to end at the last change.
  *
- * Each transaction that changes something takes the next number. If no transaction is running and the next number is the same as at an earlier
- * look, nothing was committed in between. So the log up to the earlier look is complete.
+ * Each writing transaction takes the next transaction id. If none is running and the next id is the same as in an earlier sample, nothing was
+ * committed in between. So the WAL as of the earlier sample is still complete.
  */
 export interface Look {
   atMs: number;
   /** Id of the oldest running transaction, or the next id when none runs. */
   oldest: string;
   next: string;
-  /** The segment in which the log ends. */
+  /** The segment in which the WAL currently ends. */
   segment: string;
 }
 
-/** The first look of an idle time. `undefined` while transactions run. */
+/** The first sample of the current idle period. `undefined` while transactions run. */
 export type QuietSince = Pick<Look, 'next' | 'segment'> | undefined;
 
 export function quietSince(before: QuietSince, { oldest, next, segment }: Look): QuietSince {

@@ -1,6 +1,6 @@
 /**
- * Where a recovery to a time must stop. Given the time itself, Postgres replays everything up to the first commit after it. That includes work which no
- * rollback undoes: `drop database` deletes the files before it commits. So the target is the last commit before the time, by its address in the log.
+ * Where a point-in-time recovery must stop. Given a timestamp, Postgres replays everything up to the first commit after it. That includes work which
+ * no rollback undoes: `drop database` deletes the files before it commits. So the target is the LSN of the last commit before the timestamp.
  */
 import type { BackupStore } from '../backup/contract.ts';
 import { FeitianError, messageOf } from '../base/errors.ts';
@@ -10,9 +10,9 @@ import type { LogFile, Span } from './moments.ts';
 import { openLogFile } from './stored-series.ts';
 
 export interface RecoveryTarget {
-  /** Of the last record to replay. */
+  /** LSN of the last record to replay. */
   lsn: string;
-  /** When that transaction ended. Absent if none did after the base backup: the record is the end of that backup. */
+  /** When that transaction ended. Absent if no transaction ended after the base backup: the record is then the backup's end. */
   atMs?: number;
 }
 

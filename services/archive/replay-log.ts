@@ -1,4 +1,4 @@
-/** Replays the log of a span over its unpacked base backup. The caller runs Postgres; this gives it its settings and the files of the log. */
+/** Replays the WAL of a span over its unpacked base backup. The caller runs Postgres; this file supplies the recovery settings and the WAL files. */
 import { createWriteStream } from 'node:fs';
 import { chown, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,11 +26,11 @@ export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise
   const { store, span, moment, dataDir, runAs } = replay;
   const [first, last] = [timelineOf(span.base.firstSegment), timelineOf(span.segments.at(-1)!.file)];
   const settings = {
-    // It should accept connections only when recovery is complete.
+    // Accept connections only when recovery is complete.
     hot_standby: 'off',
     // Sync the file system once instead of each of a thousand unpacked files.
     ...(process.platform === 'linux' ? { recovery_init_sync_method: 'syncfs' } : {}),
-    // The log may have some, whatever the settings are now.
+    // The WAL may contain prepared transactions, whatever the current settings are.
     max_prepared_transactions: '1000',
     restore_command: RESTORE_COMMAND,
     recovery_target_timeline: last === first ? 'current' : String(last),
@@ -51,7 +51,7 @@ export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise
   }
 }
 
-/** Hands out only the planned files, because a running database keeps adding files to the archive. */
+/** Serves only the span's WAL files, because a running database keeps adding files to the archive. */
 async function give({ store, span, runAs }: Replay, file: string, path: string): Promise<string> {
   const found = isSegment(file) ? span.segments.find((segment) => segment.file === file) : span.series.log.get(file);
   if (!found) return ABSENT;

@@ -1,12 +1,11 @@
 /**
- * How Postgres stores and fetches files of its log through our process.
+ * Implements Postgres's `archive_command` and `restore_command` as requests to our process.
  *
- * Postgres runs a shell command for each file of the log, as its own user. That user may have no access to the backup directory, whose name can
- * contain any characters. So the command only writes a request into a directory next to the data and waits for the answer. Our process answers
- * it: it reads and writes the archive as the user of the cluster. If nobody answers, the command fails, and Postgres keeps the file and tries
- * again.
+ * Postgres runs a shell command for each WAL file, as its own user. That user may have no access to the backup directory, whose name can contain any
+ * characters. So the command only writes a request file and waits for the answer. Our process reads or writes the archive as the cluster's user, and
+ * then writes the answer. Without an answer the command fails, and Postgres keeps the file and retries.
  *
- *     log-requests/000000010000000000000005.4711.ask      the path of the file, for Postgres
+ *     log-requests/000000010000000000000005.4711.ask      the path of the WAL file, as Postgres gives it
  *     log-requests/000000010000000000000005.4711.answer   `ok`, or the error
  */
 import { watch } from 'node:fs';
@@ -15,16 +14,16 @@ import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
 import type { UserIds } from '../base/run-program.ts';
 
-/** In the data directory, which is the working directory of Postgres's commands. */
+/** Relative to the data directory, which is the working directory of Postgres's commands. */
 export const REQUESTS_DIRECTORY = 'log-requests';
 
 /** The answer when the archive does not have the requested file. Any other text except `ok` is an error. */
 export const ABSENT = 'absent';
 
-/** Limits the wait, because Postgres waits for the command when it shuts down. */
+/** Timeout in tenths of a second. It is needed because Postgres waits for the command when it shuts down. */
 const WAIT_TENTHS_MAX = 600;
 
-/** Postgres distinguishes two failures when it fetches log: exit code 1 means that the log ends here, above 125 recovery stops with an error. */
+/** Postgres distinguishes two failures when it fetches WAL: exit code 1 means that the WAL ends here, and a code above 125 aborts recovery. */
 function askCommand(directory: string, failureStatus: number): string {
   const request = `r=${directory}/%f.$$`;
   const ask = 'echo "%p" >$r.new && mv $r.new $r.ask && n=0';
@@ -36,10 +35,10 @@ function askCommand(directory: string, failureStatus: number): string {
 export const archiveCommand = (directory = REQUESTS_DIRECTORY): string => askCommand(directory, 1);
 export const RESTORE_COMMAND = askCommand(REQUESTS_DIRECTORY, 255);
 
-/** Stores or fetches a file of the log. `path` is absolute. @returns `ok` or ABSENT. An error is reported to Postgres. */
+/** Stores or fetches a WAL file. `path` is absolute. @returns `ok` or ABSENT. An error is reported to Postgres. */
 export type AnswerRequest = (file: string, path: string) => Promise<string>;
 
-/** Also check for requests at this interval, in case the system does not report changes of the directory. */
+/** Polling interval, in case the system does not report changes of the directory. */
 const LOOK_MS = 1_000;
 
 interface Asked {

@@ -1,11 +1,11 @@
 /**
- * Files of an archive in its store:
+ * Layout of an archive in its backup store:
  *
- *     archive/archive.json                                              made when archiving is switched on; identifies the archive
- *     archive/<series>/series.json                                      its cluster and database
- *     archive/<series>/log/<file>.<when it was last written>.gz         the log, one file for each of Postgres's
- *     archive/<series>/base/<when it started>/{files.tar.gz,manifest.json}
- *     archive/<series>/quiet.json                                       since when nothing has been committed
+ *     archive/archive.json                                              created when archiving is enabled; identifies the archive
+ *     archive/<series>/series.json                                      the series' cluster and database
+ *     archive/<series>/log/<file>.<modification time>.gz                one WAL file
+ *     archive/<series>/base/<start time>/{files.tar.gz,manifest.json}   one base backup
+ *     archive/<series>/quiet.json                                       the period in which nothing was committed
  */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -23,13 +23,13 @@ import { type History, isHistory, parseHistory } from './timelines.ts';
 const ARCHIVE = 'archive/';
 export const MARKER = `${ARCHIVE}archive.json`;
 export const markerSchema = z.object({
-  /** Who writes to this archive: the directory of a cluster, or the id of a database. */
+  /** Owner of this archive: the directory of a cluster, or the id of a database. */
   clusterDir: z.string(),
 });
 
 const seriesSchema = z.object({
   cluster: z.string(),
-  /** The identifier that Postgres gave the database, and the branch of its history: each restore starts a new branch. */
+  /** Postgres's system identifier and WAL timeline. Each restore starts a new timeline. */
   system: z.string(),
   timeline: z.int(),
   segmentBytes: z.int(),
@@ -50,20 +50,20 @@ const quietSchema = z.object({ segment: z.string(), untilMs: z.number() });
 
 export const prefixOf = (series: string): string => `${ARCHIVE}${series}/`;
 
-/** A time for names in a store: `20261221T103000123Z`. Sorting the names sorts the times. */
+/** A sortable timestamp for file names: `20261221T103000123Z`. */
 export const stampOf = (ms: number): string => new Date(ms).toISOString().replaceAll(/[-:.]/g, '');
 
 function timeOf(stamp: string): number {
   return Date.parse(stamp.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z$/, '$1-$2-$3T$4:$5:$6.$7Z'));
 }
 
-/** Sorting the ids sorts the series by age. */
+/** Ids sort by age. */
 export const newSeriesId = (nowMs: number): string => `${stampOf(nowMs)}-${newId().slice(0, 6)}`;
 
 export const writeSeries = (store: BackupStore, id: string, facts: SeriesFacts): Promise<void> =>
   writeJson(store, `${prefixOf(id)}${FACTS}`, facts);
 
-/** Removes the remaining files of a series that has neither base backups nor log. */
+/** Removes the remaining files of a series that has neither base backups nor WAL. */
 export async function removeSeries(store: BackupStore, id: string): Promise<void> {
   for (const file of [QUIET, FACTS]) await store.remove(`${prefixOf(id)}${file}`);
 }
@@ -112,7 +112,7 @@ export function parseLogName(name: string): LogFile | undefined {
   return file === undefined ? undefined : { file, writtenMs: timeOf(stamp!), name };
 }
 
-/** Stores a file of the log together with the time when Postgres last wrote to it. */
+/** Stores a WAL file, with its modification time in the name. */
 export async function storeLogFile(store: BackupStore, series: string, file: string, path: string): Promise<LogFile> {
   const { mtimeMs } = await stat(path);
   const writtenMs = Math.floor(mtimeMs);
@@ -123,7 +123,7 @@ export async function storeLogFile(store: BackupStore, series: string, file: str
 
 export const openLogFile = (store: BackupStore, { name }: LogFile): AsyncIterable<Uint8Array> => gunzipped(store.get(name));
 
-/** Whether a stored file of the log has the same bytes as this one. False if it cannot be read. */
+/** Whether a stored WAL file has the same bytes as the file at `path`. False if the stored file cannot be read. */
 export async function isSameLogFile(store: BackupStore, stored: LogFile, path: string): Promise<boolean> {
   const [ours, theirs] = await Promise.all([
     digestOf(createReadStream(path)),

@@ -1,14 +1,14 @@
 /**
- * When a standby takes over, its log branches off from that of the primary before: it begins a new *timeline*. The file `00000003.history` has a line for each
- * ancestor of timeline 3, with the address at which the next one branched off. What an ancestor wrote after that address is abandoned.
+ * When a standby is promoted, its WAL branches off from the old primary's and starts a new *timeline*. The file `00000003.history` has a line for
+ * each ancestor of timeline 3, with the LSN at which the next timeline branched off. What an ancestor wrote after that LSN is abandoned.
  *
- * The segment with that address exists on both timelines. The new timeline's copy has the common beginning too, so it replaces the other one.
+ * The segment with that LSN exists on both timelines. The new timeline's copy includes the common prefix, so it replaces the other copy.
  */
 import { onTimeline, placeAt, placeOf, timelineOf } from './log-names.ts';
 
 export interface History {
   timeline: number;
-  /** Oldest first. `endsAt`: the place of the segment in which the next timeline begins. */
+  /** Oldest first. `endsAt`: the position of the segment in which the next timeline begins. */
   ancestors: readonly { timeline: number; endsAt: string }[];
 }
 
@@ -20,7 +20,7 @@ export function parseHistory(file: string, text: string, segmentBytes: number): 
   return { timeline: timelineOf(file), ancestors };
 }
 
-/** The segment that stands at the place of this one in the newest timeline. It is the same one unless that was abandoned. */
+/** The segment at the same position on the path to the newest timeline. Returns `segment` itself unless it was abandoned. */
 export function following(history: History | undefined, segment: string): string {
   if (!history || timelineOf(segment) >= history.timeline) return segment;
   const place = placeOf(segment);

@@ -20,7 +20,7 @@ const prefixOfBase = ({ series, base }: Span): string => `${prefixOf(series.id)}
 export const readManifest = async (store: BackupStore, span: Span): Promise<BaseManifest> =>
   (await readJson(store, `${prefixOfBase(span)}${MANIFEST}`, baseManifestSchema))!;
 
-/** Makes a data directory of the base backup of a span, ready for the replay of its log. Checks every file. Errors: Damaged, NotPossible. */
+/** Unpacks a span's base backup into a data directory, ready for WAL replay, and verifies every checksum. Errors: Damaged, NotPossible. */
 export async function unpackBase(store: BackupStore, span: Span, dataDir: string, runAs: UserIds | undefined): Promise<void> {
   const prefix = prefixOfBase(span);
   const { files } = await readManifest(store, span);
