@@ -7,7 +7,7 @@ import type { Named } from './contract.ts';
 import type { CareFacts } from './core/care.ts';
 import { Keepers } from './keepers.ts';
 
-/** Reads the state of the nodes once. @returns a function that gives the facts for a machine */
+/** Reads the state of the nodes once. @returns a function that gives the maintenance facts of a guest */
 export async function careFacts(member: { nuwa: NuwaClient; kuafu: KuafuClient }): Promise<(machine: Named) => CareFacts> {
   const [tubos, drains, keepersOf] = await Promise.all([
     childrenOf(member.nuwa, `${SERVICES_PATH}/${TUBO_SERVICE}`),

@@ -1,4 +1,4 @@
-/** Machines for activities and the command line: their records, keepers, keys and images. */
+/** Public interface of ECS for activities and the command line: records, keepers, keys and images of guests. */
 export { BRIDGE_SERVICE } from './bridge/registry.ts';
 export { careFacts } from './care-facts.ts';
 export { cloneDisk, type DiskServices } from './clone-disk.ts';

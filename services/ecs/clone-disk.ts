@@ -13,7 +13,7 @@ export interface DiskServices {
 
 const CLONE_MS_MAX = 15 * 60_000;
 
-/** Clones the disk of a machine, through its keeper if it runs. @returns why its guest could not sync first. Errors: those of Pangu's `clone`. */
+/** Clones a guest's disk, through its keeper if the guest is running. @returns why the guest could not sync first. Errors: those of Pangu's `clone`. */
 export async function cloneDisk(services: DiskServices, machine: Machine, to: string): Promise<string | undefined> {
   const keeper = await new Keepers(services).of(machine);
   const cloned = await keeper?.cloneDisk({ machine: machine.name, to }, { timeoutMs: CLONE_MS_MAX }).catch(unless('NotPossible'));

@@ -1,9 +1,9 @@
 /**
- * Machines: virtual machines and system containers, with their disks in Pangu.
+ * ECS runs *guests*: VMs and system containers, with their disks in Pangu. Stored fields, error codes and activity names call a guest `machine`.
  *
- * - The *record* of a machine, in Nuwa, says what should be.
- * - Its *keeper* is a process that Dayu runs on the machine's node. It serves the disk and the network, and runs the *guest*.
- * - An *image* is a disk from which new machines are cloned.
+ * - A guest's *record* in Nuwa holds its desired state.
+ * - Its *keeper* is a process that Dayu runs on the guest's node. It serves the disk and the network, and runs the VM or container.
+ * - An *image* is a disk from which new guests are cloned.
  */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
@@ -17,12 +17,12 @@ export const ECS_CODES = [
   'ImageExists',
   'SnapshotExists',
   'BadImage',
-  'MachineBusy', // another workflow is changing it
-  'NoRoom', // no node has room, or no port is free
+  'MachineBusy', // another workflow is changing the guest
+  'NoRoom', // no node has enough capacity, or no port is free
   'QuotaExceeded',
-  'ProgramMissing', // a program, a device or a right
-  'NotPossible', // not in the present state of the machine
-  'GuestFailed', // the guest did not start, or did not move
+  'ProgramMissing', // a program, a device or a permission is missing
+  'NotPossible', // not in the guest's current state
+  'GuestFailed', // the guest failed to start or to migrate
 ] as const;
 
 export class EcsError extends FeitianError<(typeof ECS_CODES)[number]> {
@@ -31,11 +31,11 @@ export class EcsError extends FeitianError<(typeof ECS_CODES)[number]> {
 
 /** Below `/dayu`, which ZooKeeper clients can't reach. */
 const ECS_PATH = '/dayu/ecs';
-/** Records, by name. */
+/** Directory of the guests' records, by name. */
 export const MACHINES_PATH = `${ECS_PATH}/machines`;
-/** All quotas. Every change that takes quota, an address or a port also writes this node, so that two such changes never overlap. */
+/** All quotas. Every change that takes quota, an address or a port also writes this Nuwa node, which serializes such changes. */
 export const QUOTAS_PATH = `${ECS_PATH}/quotas`;
-/** For each address of a bridge, the host that has it. */
+/** Maps each bridge address to the host that owns it. */
 export const BRIDGES_PATH = `${ECS_PATH}/bridges`;
 export const keysPath = (id: string): string => `${ECS_PATH}/keys/${id}`;
 export const lockPath = (name: string): string => `${ECS_PATH}/locks/${name}`;
@@ -48,18 +48,18 @@ export const directoryOf = ({ name, id }: Named): string => `${DISKS_DIRECTORY}/
 export const diskPath = (machine: Named): string => `${directoryOf(machine)}/disk`;
 export const snapshotPath = (machine: Named, snapshot: string): string => `${directoryOf(machine)}/snapshots/${snapshot}`;
 
-/** The Dayu service of a machine. */
+/** Name of a guest's Dayu service. */
 export const applicationOf = (name: string): string => `ecs-${name}`;
 
 export const MIB = 1024 ** 2;
 export const GIB = 1024 * MIB;
-/** The first write to a shared chunk copies all of it, and a snapshot takes time for each chunk. */
+/** A trade-off: the first write to a shared chunk copies all of it, and a snapshot takes time per chunk. */
 export const DISK_CHUNK_BYTES = 16 * MIB;
 export const DISK_BYTES_MAX = 1024 * GIB;
 
-/** In a rule: all clients of the router. */
+/** Source in a firewall rule: all clients of the router. */
 export const OUTSIDE = 'outside';
-/** In a rule: all programs on computers with a bridge, such as jobs and services. */
+/** Source in a firewall rule: all programs on hosts with a bridge, such as jobs and services. */
 export const NODES = 'nodes';
 export const SSH_PORT = 22;
 
@@ -67,14 +67,14 @@ export const machineName = z
   .string()
   .regex(/^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$/, 'must be 1 to 30 lower-case letters, digits and "-", and begin with a letter')
   .refine((name) => name !== OUTSIDE && name !== NODES, 'is reserved for rules');
-/** Of images and snapshots. */
+/** Name of an image or a snapshot. */
 export const diskName = z
   .string()
   .regex(/^[a-z0-9][a-z0-9._-]{0,59}$/, 'must be 1 to 60 lower-case letters, digits, ".", "_" and "-", and begin with a letter or digit');
 
 export const KINDS = ['vm', 'container'] as const;
 export type Kind = (typeof KINDS)[number];
-/** How a node runs a guest, the best way first. `emulation` is QEMU without KVM. */
+/** The ways to run a guest, in order of preference. `emulation` is QEMU without KVM. */
 export const ENGINES = ['kvm', 'container', 'emulation'] as const;
 export type Engine = (typeof ENGINES)[number];
 export const kindOf = (engine: Engine): Kind => (engine === 'container' ? 'container' : 'vm');
@@ -91,34 +91,34 @@ export const portNumber = z.int().min(1, 'must be 1 to 65535').max(65_535, 'must
 export const machineSchema = z.object({
   name: z.string(),
   id: z.string(),
-  /** Grows with each change. */
+  /** Incremented by each change. */
   revision: z.int(),
-  /** The name that it shares with the machines that were made with it. */
+  /** The name shared by guests that were created together. */
   group: z.string().optional(),
   quotaGroup: z.string(),
   user: z.string(),
-  /** The image, or the machine that it is a clone of. */
+  /** The image or guest that this guest was cloned from. */
   origin: z.string(),
   engine: z.enum(ENGINES),
   ...sizeFields,
   /** Public ssh keys that may log in as root. The first boot installs them. */
   keys: z.array(z.string()),
-  /** Its IPv4 address, for itself, for other machines and for the nodes. */
+  /** The guest's IPv4 address, as seen by itself, by other guests and by the nodes. */
   address: z.string(),
-  /** TCP ports that others may reach. `from`: machines, groups and `NODES`. With `routerPort`, all clients of the router may. */
+  /** Inbound rules: open TCP ports. `from` lists guests, groups and `NODES`. With `routerPort`, all clients of the router may connect. */
   ports: z.array(z.object({ port: portNumber, from: z.array(z.string()), routerPort: portNumber.optional() })),
-  /** Closed addresses that it may reach. `network`: an IPv4 address, or a range such as `10.1.0.0/16`. */
+  /** Outbound rules: otherwise blocked addresses that the guest may reach. `network` is an IPv4 address, or a range such as `10.1.0.0/16`. */
   reaches: z.array(z.object({ network: z.string(), port: portNumber })),
-  /** Absent once it is made. A machine that is `creating` may have no disk yet, and one that is `removing` no more. */
+  /** Absent once the guest is created. While it is `creating` or `removing`, its disk may not exist. */
   phase: z.enum(['creating', 'removing']).optional(),
   wanted: z.enum(['running', 'stopped']),
-  /** Where its keeper should run. */
+  /** The node on which the guest's keeper should run. */
   node: z.string().optional(),
-  /** The keeper process that may write the disk. A keeper puts itself here before it opens the disk. */
+  /** Fencing token of the keeper that may write the disk. A keeper stores its token here before it opens the disk. */
   owner: z.string().optional(),
-  /** The node that it moves to while it runs. */
+  /** Target node of a live migration in progress. */
   moveTo: z.string().optional(),
-  /** Why the last attempt to move it by itself has failed. */
+  /** Why the last automatic failover or migration failed. */
   stuck: z.string().optional(),
   snapshots: z.array(z.object({ name: z.string(), bytes: z.int(), atMs: z.number() })),
   createdAtMs: z.number(),
@@ -126,7 +126,7 @@ export const machineSchema = z.object({
 export type Machine = z.output<typeof machineSchema>;
 export type Named = Pick<Machine, 'name' | 'id'>;
 
-/** What the machines of a quota group may have together, whether they run or not. Snapshots count as disks. */
+/** Limits on the total resources of a quota group's guests (`machines` is their number), running or not. Snapshots count as disks. */
 export const quotaSchema = z.strictObject({
   machines: z.int().min(0).optional(),
   cpu: z.number().min(0).optional(),

@@ -9,7 +9,7 @@ export interface Image extends DiskLayout {
   name: string;
   bytes: number;
   createdAtMs: number;
-  /** Why no machine can be made from it. */
+  /** Why no guest can be created from the image. */
   problem?: string;
 }
 
@@ -21,7 +21,7 @@ export async function findLayout(read: (position: number, length: number) => Pro
   return step.value;
 }
 
-/** Of an image, a disk or a snapshot. Errors: ENOENT, BadImage. */
+/** Reads the layout of an image, a disk or a snapshot. Errors: ENOENT, BadImage. */
 export async function layoutOf(pangu: PanguClient, path: string): Promise<DiskLayout & { bytes: number }> {
   const { id, size: bytes } = await pangu.stat(path);
   const file = await pangu.open(path, 'r', { id });
@@ -32,7 +32,7 @@ export async function layoutOf(pangu: PanguClient, path: string): Promise<DiskLa
   }
 }
 
-/** By name. An image that is bad or can't be read is listed with its problem. */
+/** Sorted by name. An invalid or unreadable image is listed with its problem. */
 export async function listImages(pangu: PanguClient): Promise<Image[]> {
   const images: Image[] = [];
   if (!(await pangu.stat(IMAGES_DIRECTORY).catch(unless('ENOENT')))) return images;
@@ -54,7 +54,7 @@ export async function describeImage(pangu: PanguClient, { path, kind, size, crea
   }
 }
 
-/** Moves an image to the trash. Machines have their own clones of it. Errors: UnknownImage. */
+/** Moves an image to the trash. Guests are unaffected, because they have their own clones. Errors: UnknownImage. */
 export async function removeImage(pangu: PanguClient, name: string): Promise<void> {
   try {
     await pangu.unlink(imagePath(name));

@@ -1,17 +1,17 @@
-/** Carries a connection over a stream of Kuafu. Each side may finish sending before the other, and sends no faster than the other reads. */
+/** Tunnels a socket over a Kuafu stream, with half-close and backpressure in both directions. */
 import type { Duplex } from 'node:stream';
 import type { StreamCall, StreamContext, StreamMessage } from '../kuafu/contract.ts';
 import type { Piece } from './keeper-contract.ts';
 
 type Send = (body: Piece, attachment?: Buffer) => Promise<void>;
 
-/** The handler's side. Resolves when both sides have finished. */
+/** Server side of the tunnel. Resolves when both directions have ended. */
 export function answerStream(socket: Duplex, { incoming, send, signal }: StreamContext<Piece, Piece>): Promise<void> {
   signal.addEventListener('abort', () => socket.destroy(), { once: true });
   return join(socket, incoming, send, () => {});
 }
 
-/** The caller's side. @returns the reply */
+/** Client side of the tunnel. @returns the call's reply */
 export async function callStream<Reply>(socket: Duplex, call: StreamCall<Piece, Piece, Reply>): Promise<Reply> {
   try {
     await join(socket, call, call.send.bind(call), () => call.end());
@@ -22,7 +22,7 @@ export async function callStream<Reply>(socket: Duplex, call: StreamCall<Piece, 
 }
 
 async function join(socket: Duplex, incoming: AsyncIterable<StreamMessage<Piece>>, send: Send, onSent: () => void): Promise<void> {
-  socket.on('error', () => {}); // reads and writes report it
+  socket.on('error', () => {}); // reads and writes report the error
   const sendAll = async (): Promise<void> => {
     for await (const chunk of socket.iterator({ destroyOnReturn: false })) await send({}, chunk as Buffer);
     await send({ isEnd: true });

@@ -1,27 +1,27 @@
-/** What the keeper of a machine says and does on request. */
+/** The RPC interface of a keeper, the process that runs one guest. In requests, `machine` is the guest's name. */
 import { z } from 'zod';
 import { defineService, idempotentMethod, streamMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
 import { applicationOf, EcsError, ENGINES, portNumber } from './contract.ts';
 
-/** One boot of a guest, and the computer that it sees. A live migration keeps both. */
+/** One boot of a guest, and its virtual hardware. A live migration preserves both. */
 export const bootSchema = z.object({
   id: z.string(),
   atMs: z.number(),
   engine: z.enum(ENGINES),
-  /** Of a virtual machine. It can move only to a node with the same one. */
+  /** A VM's QEMU version and processor. The VM can migrate only to a node with the same model. */
   model: z.string().optional(),
   cpu: z.number(),
   memoryMiB: z.int(),
   diskBytes: z.int(),
-  /** Its disk offers trim. A guest that was booted without it must migrate to the same device. */
+  /** Whether the disk offers trim. A guest that was booted without trim must get the same device after a migration. */
   trim: z.boolean().optional(),
 });
 export type Boot = z.output<typeof bootSchema>;
 
 export const keeperStatusSchema = z.object({
   node: z.string(),
-  /** Of the record, as far as it is applied. */
+  /** The newest revision of the record that the keeper has applied. */
   revision: z.int(),
   /** `starting`: until the first login. `arriving`, `leaving`: during a live migration. */
   state: z.enum(['stopped', 'starting', 'running', 'stopping', 'arriving', 'leaving']),
@@ -29,15 +29,15 @@ export const keeperStatusSchema = z.object({
   /** Boots in a row that have failed or crashed. */
   failures: z.int(),
   problem: z.string().optional(),
-  /** Set while Pangu fails the requests of the disk. */
+  /** Set while Pangu fails the disk's requests. */
   diskWait: z.object({ sinceMs: z.number(), why: z.string() }).optional(),
-  /** Set if the guest has last ended without shutting down. */
+  /** Set if the guest's last run ended without a clean shutdown. */
   wasCutOff: z.boolean().optional(),
-  /** The ports of other machines that it can reach, as `name:port`. */
+  /** The ports of other guests that this guest can reach, as `name:port`. */
   links: z.array(z.string()),
-  /** Why the nodes do not reach it, although a rule lets them. */
+  /** Why the nodes cannot reach the guest, although a rule allows it. */
   unbridged: z.string().optional(),
-  /** Of a guest that is leaving. */
+  /** Memory sent so far by an outgoing migration. */
   sentBytes: z.number().optional(),
 });
 export type KeeperStatus = z.output<typeof keeperStatusSchema>;
@@ -53,32 +53,32 @@ const access = (operation: 'read' | 'run' | 'peer') =>
     on: ({ machine }: { machine: string }, cluster: string) => resourceOf('dayu', cluster, applicationOf(machine)),
   }) as const;
 
-/** The bytes of a connection are attachments. `isEnd`: this side sends no more. */
+/** One message of a tunnelled connection; its bytes are the attachment. `isEnd`: this side has finished sending. */
 const piece = z.object({ isEnd: z.boolean().optional() });
 export type Piece = z.output<typeof piece>;
 const connection = { up: piece, down: piece, response: z.object({}) };
-/** What did not work inside of the guest. */
+/** `problem` describes a step that failed inside the guest. */
 const withProblem = z.object({ problem: z.string().optional() });
 
 export const keeperService = defineService(KEEPER_SERVICE, {
   errors: EcsError,
   methods: {
     status: idempotentMethod({ request: named, response: keeperStatusSchema, access: access('read') }),
-    /** Ends the guest at once, if the record says that it should not run. */
+    /** Kills the guest at once, if the record says that it should be stopped. */
     cutPower: idempotentMethod({ request: named, access: access('run') }),
-    /** Shuts the guest down before its cluster stops. If the keeper still runs 90 s later, it boots again. */
+    /** Shuts the guest down before its cluster stops. If the keeper is still running 90 s later, it boots the guest again. */
     rest: idempotentMethod({ request: named, access: access('run') }),
-    /** Lets the guest sync, and clones the disk to this path in Pangu, unless that exists. Errors: NotPossible, if no guest runs. */
+    /** Syncs the guest, and clones the disk to this Pangu path unless the path exists. Errors: NotPossible, if the guest is not running. */
     cloneDisk: idempotentMethod({ request: named.extend({ to: z.string() }), response: withProblem, access: access('run') }),
-    /** Gives the disk the size of the record, and grows the root file system. Errors: NotPossible, if no guest runs. */
+    /** Grows the disk to the size in the record, then the root file system. Errors: NotPossible, if the guest is not running. */
     growDisk: idempotentMethod({ request: named, response: withProblem, access: access('run') }),
-    /** Moves the running guest to the node in `moveTo` of the record. Errors: GuestFailed; it then goes on here. */
+    /** Live-migrates the guest to the record's `moveTo` node. Errors: GuestFailed; the guest then keeps running here. */
     move: idempotentMethod({ request: named, access: access('run') }),
-    /** Connects a person to the text console, or to the screen by VNC. */
+    /** Connects a user to the text console, or to the screen by VNC. */
     attach: streamMethod({ request: named.extend({ to: z.enum(['console', 'screen']) }), ...connection, access: access('run') }),
-    /** Connects the machine with the id `from` to a port, if a rule lets it. */
+    /** Connects the guest with the id `from` to a port of this guest, if a rule allows it. */
     link: streamMethod({ request: named.extend({ from: z.string(), port: portNumber }), ...connection, access: access('peer') }),
-    /** Takes the memory of a guest that moves here. Replies when all is loaded, with the name for `owner` in the record. */
+    /** Receives the memory of an incoming migration. Replies once it is loaded, with the token for the record's `owner`. */
     receive: streamMethod({
       request: named.extend({ boot: bootSchema }),
       ...connection,
@@ -88,10 +88,10 @@ export const keeperService = defineService(KEEPER_SERVICE, {
   },
 });
 
-/** What a node can run. */
+/** Which engines a node supports. */
 export interface NodeAbilities {
-  /** For each engine that does not work there: what is missing. */
+  /** What the node lacks, for each engine that does not work there. */
   lacks: Partial<Record<(typeof ENGINES)[number], string>>;
-  /** See `Boot`. */
+  /** The VM model that the node offers, by engine; see `Boot`. */
   models: Partial<Record<(typeof ENGINES)[number], string>>;
 }

@@ -5,15 +5,15 @@ import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contra
 import type { Named } from './contract.ts';
 import { KEEPER_SERVICE, type KeeperStatus, keeperName, keeperService } from './keeper-contract.ts';
 
-/** A keeper answers from memory. */
+/** Short, because a keeper answers from memory. */
 const STATUS_MS_MAX = 3_000;
 const DIRECTORY = `${SERVICES_PATH}/${KEEPER_SERVICE}`;
 
 export type KeeperClient = ServiceClient<typeof keeperService>;
-/** A machine, and the node of one of its keepers. */
+/** A guest, and the node of one of its keepers. */
 type OnNode = Named & { node?: string | undefined };
 
-/** Finds and asks the keepers of machines. */
+/** Finds and calls keepers, the processes that run guests. */
 export class Keepers {
   readonly #nuwa: NuwaClient;
   readonly #kuafu: KuafuClient;
@@ -23,7 +23,7 @@ export class Keepers {
     this.#kuafu = kuafu;
   }
 
-  /** @returns a function that gives the nodes on which a machine has a registered keeper */
+  /** @returns a function that gives the nodes on which a guest has a registered keeper */
   async registered(): Promise<(machine: Named) => string[]> {
     const paths = (await childrenOf(this.#nuwa, DIRECTORY)).map(({ path }) => path);
     return ({ id }) => {
@@ -32,13 +32,13 @@ export class Keepers {
     };
   }
 
-  /** Undefined if none is registered. */
+  /** A client for the guest's keeper on `node`; undefined if none is registered. */
   async of({ id, node }: OnNode): Promise<KeeperClient | undefined> {
     const entry = node === undefined ? undefined : await this.#nuwa.get(`${DIRECTORY}/${keeperName(id, node)}`).catch(unless('NoNode'));
     return entry && this.#kuafu.service(keeperService, parseServiceInfo(entry.value).address);
   }
 
-  /** Undefined if it does not answer. Errors: PermissionDenied. */
+  /** Undefined if the keeper does not answer. Errors: PermissionDenied. */
   async status(machine: OnNode): Promise<KeeperStatus | undefined> {
     const keeper = await this.of(machine);
     return await keeper?.status({ machine: machine.name }, { timeoutMs: STATUS_MS_MAX }).catch((error) => {

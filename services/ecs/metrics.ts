@@ -1,7 +1,7 @@
 import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/** Of each keeper, measured from outside of the guest. The scrape target has its node as a label. */
+/** Exported by each keeper, and measured from outside the guest. The label `machine` is the guest's name; the node is a label of the scrape target. */
 export const MACHINE_METRICS = {
   running: gauge('feitian_ecs_running', '1 if the guest runs and has accepted a login, 0 if not', 'machine'),
   boots: counter('feitian_ecs_boots_total', 'Times that this keeper has booted the guest', 'machine'),
@@ -14,7 +14,7 @@ export const MACHINE_METRICS = {
   networkBytes: counter('feitian_ecs_network_bytes_total', 'Traffic of the guest; direction is in or out', 'machine', 'direction'),
 } as const satisfies MetricSpecs;
 
-/** Of each worker, for the whole cluster. So a machine whose keeper is dead is seen too. */
+/** Exported by each worker for the whole cluster, so that a guest whose keeper is dead is visible too. */
 export const MACHINE_RECORD_METRICS = {
   wanted: gauge('feitian_ecs_wanted', '1 if the machine should run, 0 if it is stopped', 'machine', 'kind'),
   quotaShare: gauge(

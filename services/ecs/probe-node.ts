@@ -1,4 +1,4 @@
-/** Finds out by trying which guests this node can run. */
+/** Probes which engines (KVM, container, emulation) work on this node. */
 import { createHash } from 'node:crypto';
 import { access, constants, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -94,7 +94,7 @@ async function kvmProblem(): Promise<string | undefined> {
   return problem && `/dev/kvm does not run a guest (${problem})`;
 }
 
-/** Boots a guest that only switches itself off. In some virtual machines /dev/kvm exists, but its guests hang. */
+/** Boots a VM that only powers itself off. On some virtualized hosts /dev/kvm exists, but its guests hang. */
 export async function bootProblem(engine: Engine): Promise<string | undefined> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-probe-'));
   // The BIOS does not boot much smaller disks.

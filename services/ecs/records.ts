@@ -1,4 +1,4 @@
-/** The records of machines in Nuwa, and the quotas. */
+/** The guests' records and the quotas, in Nuwa. */
 import { hasCode, unless } from '../base/errors.ts';
 import { childrenOf } from '../dayu/client.ts';
 import type { NuwaClient, Operation } from '../nuwa/contract.ts';
@@ -8,7 +8,7 @@ import { assertQuotas } from './core/quota.ts';
 const recordPath = (name: string): string => `${MACHINES_PATH}/${name}`;
 const parse = (value: Uint8Array): unknown => JSON.parse(Buffer.from(value).toString());
 const encode = (data: unknown): Buffer => Buffer.from(JSON.stringify(data));
-/** Fields of later versions are kept: a keeper runs its old code through an upgrade, and writes the record too. */
+/** Preserves unknown fields, because a keeper runs its old code through an upgrade and also writes the record. */
 export const parseMachine = (value: Uint8Array): Machine => machineSchema.loose().parse(parse(value));
 
 export class Machines {
@@ -45,8 +45,8 @@ export class Machines {
   }
 
   /**
-   * Adds or changes records with a view of all others, for what takes quota, an address or a port. `decide` returns these records, and may be called several
-   * times. Errors: QuotaExceeded, those of `decide`.
+   * Adds or changes records atomically with respect to all others, for changes that take quota, an address or a port. `decide` returns the changed
+   * records, and may be called several times. Errors: QuotaExceeded, those of `decide`.
    */
   admit(decide: (all: Machine[]) => Machine[] | Promise<Machine[]>): Promise<Machine[]> {
     return untilAlone(async () => {
@@ -83,7 +83,7 @@ export class Machines {
     });
   }
 
-  /** `write` fails if they were written since. */
+  /** Reads the quotas. The operation from `write` fails if they have been written since. */
   async #quotas(): Promise<{ quotas: Quotas; write(quotas: Quotas): Operation }> {
     const path = QUOTAS_PATH;
     const node = await this.#nuwa.get(path).catch(unless('NoNode'));
@@ -109,7 +109,7 @@ function unknown(name: string): never {
   throw new EcsError('UnknownMachine', `there is no machine ${name}; see: feitian ecs ls`);
 }
 
-/** Repeats a change until nobody else has written between its read and its write. */
+/** Retries an optimistic read-modify-write until it has no conflict. */
 async function untilAlone<T>(change: () => Promise<T>): Promise<T> {
   for (;;) {
     try {

@@ -1,7 +1,8 @@
 /**
- * The bridge of one computer. It connects the computer, the machines that run on it, and by VXLAN the bridges of the others.
+ * The network bridge of one host. It connects the host, its guests and, over VXLAN, the bridges of other hosts.
  *
- * It lives in a sandbox. The computer only gets the device `feitian`, with an address and a route, and the kernel removes that with the sandbox.
+ * The bridge lives in a sandbox's network namespace. The host only gets the device `feitian`, with an address and a route, which the kernel removes
+ * with the sandbox.
  */
 import { readFile } from 'node:fs/promises';
 import { runProgram } from '../../base/run-program.ts';
@@ -9,14 +10,14 @@ import { EcsError } from '../contract.ts';
 import { BRIDGE_MTU, contains, isLoopback, MACHINE_NETWORK, macOf } from '../core/addresses.ts';
 import { isRoot, Sandbox, TOOLS_PATH } from '../keeper/sandbox.ts';
 
-/** In the sandbox. */
+/** Name of the Linux bridge device in the sandbox. */
 export const SWITCH = 'switch';
 const DEVICE = 'feitian';
 const VXLAN = 'vxlan id 1099 dstport 4789';
-/** VXLAN sends a frame for an unknown receiver to all peers with this address. */
+/** VXLAN floods frames with an unknown destination to every peer listed under this MAC address. */
 const EVERYBODY = '00:00:00:00:00:00';
 
-/** Runs `ip` in this computer's own network. */
+/** Runs `ip` in the host's network namespace. */
 export async function ip(command: string): Promise<string> {
   return (await runProgram('ip', command.split(' '), { timeoutMs: 30_000, env: { PATH: TOOLS_PATH } })).stdout;
 }
@@ -29,7 +30,7 @@ export class Bridge {
     this.sandbox = sandbox;
   }
 
-  /** `address`: of this computer among the machines. `host`: where other computers reach it. Errors: NotPossible. */
+  /** `address`: this host's address in the guest network. `host`: the address at which other hosts reach it. Errors: NotPossible. */
   static async open(address: string, host: string): Promise<Bridge> {
     await assertCanBridge();
     if (await hasRoute()) throw new EcsError('NotPossible', 'this computer has a bridge of machines already, perhaps of another cluster');
@@ -37,7 +38,7 @@ export class Bridge {
     try {
       const [there, length] = [`netns ${sandbox.pid}`, MACHINE_NETWORK.split('/')[1]];
       await ip(`link add name ${DEVICE} address ${macOf(address)} mtu ${BRIDGE_MTU} type veth peer name computer ${there}`);
-      // Its UDP socket stays in the network in which it is made.
+      // The tunnel's UDP socket stays in the network namespace in which the device is created.
       if (!isLoopback(host)) await ip(`link add name tunnel ${there} mtu ${BRIDGE_MTU} type ${VXLAN} local ${host}`);
       const ports = ['computer', ...(isLoopback(host) ? [] : ['tunnel'])].map((port) => `link set ${port} master ${SWITCH} up\n`);
       await sandbox.run(['ip', '-batch', '-'], `link add name ${SWITCH} up type bridge\n${ports.join('')}`);
@@ -50,7 +51,7 @@ export class Bridge {
     }
   }
 
-  /** `hosts`: of the other bridges. One call at a time. */
+  /** Sets the VXLAN peers to the hosts of the other bridges. Calls must not overlap. */
   async connect(hosts: readonly string[]): Promise<void> {
     const change = (verb: string, these: readonly string[], without: readonly string[]): string[] =>
       these.filter((host) => !without.includes(host)).map((host) => `fdb ${verb} ${EVERYBODY} dev tunnel dst ${host}\n`);
@@ -59,19 +60,19 @@ export class Bridge {
     this.#peers = hosts;
   }
 
-  /** The kernel would remove the device too, but later, and a new bridge may come first. */
+  /** Deletes the device explicitly. The kernel would do so too, but later, perhaps after a new bridge has started. */
   async close(): Promise<void> {
     await this.sandbox.run(['ip', 'link', 'delete', 'computer']).catch(() => {}); // the sandbox has ended
     await this.sandbox.close();
   }
 }
 
-/** Whether this computer has the route of a bridge. */
+/** Whether this host has a route through a bridge. */
 export async function hasRoute(): Promise<boolean> {
   return (await readFile('/proc/net/route', 'utf8')).includes(`\n${DEVICE}\t`);
 }
 
-/** The bridge must not hide a network that the computer uses. Errors: NotPossible. */
+/** Checks for root, and that the bridge would not hide a network that the host uses. Errors: NotPossible. */
 export async function assertCanBridge(): Promise<void> {
   if (!isRoot || process.platform !== 'linux') throw new EcsError('NotPossible', 'the bridge of machines needs root, on Linux');
   const routes: { dst: string; dev?: string }[] = JSON.parse(await ip('-4 -json route show table all'));

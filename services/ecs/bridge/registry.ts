@@ -1,4 +1,4 @@
-/** How bridges find each other, and how a keeper finds that of its computer. */
+/** Service discovery for bridges: how they find each other, and how a keeper finds the bridge of its host. */
 import { readFile, readlink } from 'node:fs/promises';
 import type { Logger } from '../../base/log.ts';
 import { followService } from '../../nuwa/client.ts';
@@ -8,19 +8,19 @@ export const BRIDGE_SERVICE = 'ecs-bridge';
 
 export interface BridgeEntry {
   host: string;
-  /** See `thisComputer`. */
+  /** Identity of the host; see `hostIdentity`. */
   computer: string;
-  /** The first process of its sandbox. */
+  /** Pid of the init process of the bridge's sandbox. */
   sandbox: number;
 }
 
-/** The same for processes that share a kernel, a network and process ids. */
+/** A string that is equal for processes that share a kernel, a network namespace and a pid namespace. */
 export async function thisComputer(): Promise<string> {
   const spaces = ['net', 'pid'].map((space) => readlink(`/proc/self/ns/${space}`));
   return (await Promise.all([readFile('/proc/sys/kernel/random/boot_id', 'utf8'), ...spaces])).map((each) => each.trim()).join(' ');
 }
 
-/** Calls `take` with all running bridges at each change. */
+/** Calls `take` with all running bridges whenever the list changes. */
 export function followBridges(
   nuwa: NuwaClient,
   { signal, log, take }: { signal: AbortSignal; log: Logger; take(bridges: readonly BridgeEntry[]): void },

@@ -1,4 +1,4 @@
-/** The role `ecs-bridge`. */
+/** The role `ecs-bridge`: runs this host's bridge to the guest network, and keeps it connected to the other bridges. */
 import { lookup } from 'node:dns/promises';
 import { systemClock } from '../../base/clock.ts';
 import { messageOf, unless } from '../../base/errors.ts';

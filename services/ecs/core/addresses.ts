@@ -1,4 +1,4 @@
-/** Each machine has a network of four addresses in 10.99.0.0/16: the second is its gateway, the third its own. The last addresses are for bridges. */
+/** Each guest has a /30 subnet of 10.99.0.0/16: the second address is its gateway, the third its own. The end of the range is for bridges. */
 import { EcsError } from '../contract.ts';
 
 export const MACHINE_NETWORK = '10.99.0.0/16';
@@ -6,14 +6,14 @@ export const PREFIX_LENGTH = 30;
 const MACHINES_MAX = 15_360;
 export const BRIDGE_NETWORK = '10.99.240.0/20';
 const BRIDGES_MAX = 4_094;
-/** Leaves room for VXLAN, also in clouds whose packets have only 1,460 bytes. */
+/** Leaves space for the VXLAN header, even in clouds with an MTU of 1,460 bytes. */
 export const BRIDGE_MTU = 1_400;
 
 /** Fixed by slirp4netns. `node` stands for 127.0.0.1 of the node, and `sandbox` is where forwarded connections arrive. */
 export const SLIRP = { node: '10.0.2.2', dns: '10.0.2.3', sandbox: '10.0.2.100' } as const;
-/** Every guest is alone on its link, so all have the same one. A clone then finds the device that its source has set up. */
+/** Every guest is alone on its link, so all can share one MAC address. A clone then finds the device that its source has configured. */
 export const GUEST_MAC = '52:54:00:99:00:02';
-/** The same on every node, so that a guest which has moved still reaches its gateway. */
+/** The same on every node, so that a migrated guest still reaches its gateway. */
 export const GATEWAY_MAC = '52:54:00:99:00:01';
 
 /** Errors: NoRoom. */
@@ -34,7 +34,7 @@ export function freeBridgeAddress(taken: Pick<ReadonlySet<string>, 'has'>): stri
   throw new EcsError('NoRoom', `a cluster can have ${BRIDGES_MAX} bridges`);
 }
 
-/** On the bridges. It goes with the address, so what others remember of it stays true after a move or a restart. */
+/** MAC address on the bridges. It is derived from the IP address, so ARP caches stay valid after a migration or a restart. */
 export const macOf = (address: string): string =>
   ['02', '66', ...address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'))].join(':');
 

@@ -1,37 +1,37 @@
-/** What the cluster does for a machine without being asked. */
+/** Decides which automatic maintenance a guest needs: failover, evacuation or cleanup. */
 import type { Machine } from '../contract.ts';
 
 export interface CareFacts {
   /** Nodes whose Tubo is registered. */
   up: readonly string[];
   drained: readonly string[];
-  /** Nodes on which a keeper of this machine is registered. */
+  /** Nodes on which a keeper of this guest is registered. */
   keepers: readonly string[];
 }
 
-/** `afterMs`: how long the need must last first. `againMs`: the pause after an attempt. */
+/** The maintenance actions. `afterMs`: how long the condition must last first. `againMs`: the delay between attempts. */
 export const CARES = {
-  /** Its node is lost. A restart of Tubo takes some seconds, and a failover ends the guest. */
+  /** The guest's node is lost. The delay covers a restart of Tubo, because a failover kills the guest. */
   failOver: { afterMs: 10_000, againMs: 20_000 },
   /** A failover has chosen a node, and the keeper did not start there. */
   retryBoot: { afterMs: 10_000, againMs: 60_000 },
-  /** Its node is drained. A migration that fails has slowed the guest down. */
+  /** The guest's node is drained. Retries are rare, because even a failed migration slows the guest down. */
   evacuate: { afterMs: 0, againMs: 60_000 },
-  /** It has been shut down from inside, and still takes room. */
+  /** The guest was shut down from inside, and still holds resources on its node. */
   release: { afterMs: 3_000, againMs: 20_000 },
-  /** A migration was terminated, or the record names a problem that has passed. */
+  /** A migration was terminated, or the record reports a problem that is over. */
   settle: { afterMs: 10_000, againMs: 20_000 },
 };
 export type Care = keyof typeof CARES;
 
-/** The start of `stuck` after a failover that failed. */
+/** Prefix of the record's `stuck` message after a failed failover. */
 export const FAILOVER_FAILED = 'its node is lost, and it cannot start elsewhere';
 
 export function careOf({ phase, wanted, node, moveTo, engine, stuck }: Machine, { up, drained, keepers }: CareFacts): Care | undefined {
   if (phase !== undefined) return undefined;
   if (moveTo !== undefined) return 'settle';
   if (wanted === 'stopped') return node === undefined ? undefined : 'release';
-  // A guest goes on without the agent of its node.
+  // A guest keeps running without its node's Tubo, so a registered keeper is enough.
   if (node === undefined || !(up.includes(node) || keepers.includes(node))) return 'failOver';
   if (stuck?.startsWith(FAILOVER_FAILED) && !keepers.includes(node)) return 'retryBoot';
   if (drained.includes(node) && engine !== 'container') return 'evacuate';

@@ -1,10 +1,10 @@
 /**
- * What a disk can be used for follows from its bytes. A virtual machine needs BIOS boot code. A container needs a root file system of ext4.
+ * Inspects a disk to find out how it can be booted. A VM needs BIOS boot code. A container needs an ext4 root file system.
  *
- * A container grows its file system and leaves the partition table as it is. So a file system may be larger than its partition, and
- * the backup of a GPT may be gone.
+ * A container grows its file system without changing the partition table. So a file system may be larger than its partition, and the backup GPT may
+ * be overwritten.
  *
- * A core does not wait, so it yields the ranges that it wants to read. `findLayout` (../images.ts) reads them.
+ * Core code does no I/O, so the generators yield the ranges that they need, and `findLayout` (../images.ts) reads them.
  */
 import { EcsError } from '../contract.ts';
 import { ext4Bytes, type Range, SUPERBLOCK, textOf, topNames, viewOf } from './ext4.ts';
@@ -22,7 +22,7 @@ export const SECTOR_BYTES = 512;
 export const BOOT_CODE_BYTES = 440;
 export const MBR = { tableAt: 446, signatureAt: 510, signature: 0xaa55 };
 const [EXTENDED_TYPES, GPT_TYPE] = [[0x05, 0x0f, 0x85], 0xee];
-/** Linux uses no more partitions of a disk. */
+/** Linux ignores partitions beyond this number. */
 const PARTITIONS_MAX = 256;
 /** The signatures of btrfs, XFS, LVM and LUKS. */
 const OTHER_VOLUMES = [
@@ -31,10 +31,10 @@ const OTHER_VOLUMES = [
   { offset: 512, magic: 'LABELONE' },
   { offset: 0, magic: 'LUKS' },
 ];
-/** The beginning of a disk up to the end of a superblock. */
+/** Bytes from the start of a disk to the end of an ext4 superblock. */
 export const HEAD_BYTES = SUPERBLOCK.offset + SUPERBLOCK.bytes;
 
-/** Whether the first `HEAD_BYTES` of a file are those of a disk. */
+/** Whether a file's first `HEAD_BYTES` contain a partition table or an ext4 superblock. */
 export const beginsLikeDisk = (head: Uint8Array): boolean =>
   head.length >= HEAD_BYTES && (mbrEntries(viewOf(head)).length > 0 || ext4Bytes(viewOf(head.subarray(SUPERBLOCK.offset))) !== undefined);
 
@@ -42,7 +42,7 @@ export const beginsLikeDisk = (head: Uint8Array): boolean =>
 export function* inspectDisk(size: number): Reading<DiskLayout> {
   if (size < HEAD_BYTES) throw new EcsError('BadImage', `it is no disk: it has only ${size} bytes`);
   const first = yield* read({ offset: 0, bytes: SECTOR_BYTES }, size);
-  // The table counts first: mke2fs erases an old table, but partitioning leaves an old superblock.
+  // The partition table takes precedence: mke2fs erases an old table, but partitioning leaves an old superblock.
   const entries = mbrEntries(first);
   if (entries.length === 0) {
     const root = yield* ext4At(0, size);
@@ -66,8 +66,8 @@ export function* inspectDisk(size: number): Reading<DiskLayout> {
 }
 
 /**
- * The first ext4 file system that has /etc, or that a container has grown. One with other files is /boot, /home or the like. One whose files tell nothing counts
- * only if the root can't be elsewhere.
+ * Finds the first ext4 file system that has /etc, or that a container has grown. One with other files is /boot, /home or the like. One that is empty
+ * or unreadable is chosen only if no other volume could hold the root.
  */
 function* findRoot(partitions: Range[], size: number): Reading<{ root: Range; hasGrown: boolean } | undefined> {
   let guess: Range | undefined;

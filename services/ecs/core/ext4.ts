@@ -1,4 +1,4 @@
-/** Reads as much of an ext2, ext3 or ext4 file system as tells its size and its use. */
+/** Reads just enough of an ext2, ext3 or ext4 file system to find its size and its top-level names. */
 
 export interface Range {
   offset: number;
@@ -15,7 +15,7 @@ export const textOf = (view: DataView, at: number, length: number): string =>
 
 const is64Bit = (superblock: DataView): boolean => (superblock.getUint32(0x60, true) & 0x80) !== 0;
 
-/** The size of the file system, if this is a superblock. Its magic number has only 16 bits, so more is checked. */
+/** The size of the file system, or undefined if this is no superblock. The magic number has only 16 bits, so other fields are checked too. */
 export function ext4Bytes(superblock: DataView): number | undefined {
   const field = (at: number): number => superblock.getUint32(at, true);
   const [blockShift, revision] = [field(0x18), field(0x4c)];
@@ -25,9 +25,9 @@ export function ext4Bytes(superblock: DataView): number | undefined {
 }
 
 /**
- * The names in the top directory of a file system. `read` takes offsets within it.
+ * The names in the root directory of a file system. `read` takes offsets within the file system.
  *
- * @returns undefined if they can't be told from one block: the directory is larger, or its inode is damaged
+ * @returns undefined if the directory is larger than one block, or its inode is damaged
  */
 export function* topNames(
   read: (range: Range) => Generator<Range, DataView | undefined, Uint8Array>,
@@ -36,7 +36,7 @@ export function* topNames(
   if (!superblock) return undefined;
   const blockBytes = 1024 << superblock.getUint32(0x18, true);
   const inodeBytes = superblock.getUint32(0x4c, true) === 0 ? 128 : superblock.getUint16(0x58, true);
-  // The descriptors of the groups follow the block of the superblock.
+  // The group descriptors follow the block that contains the superblock.
   const group = yield* read({ offset: Math.max(blockBytes, SUPERBLOCK.offset + SUPERBLOCK.bytes), bytes: 64 });
   if (!group) return undefined;
   const inodeTable = group.getUint32(0x08, true) + (is64Bit(superblock) ? group.getUint32(0x28, true) * 2 ** 32 : 0);
@@ -44,13 +44,13 @@ export function* topNames(
   const isDirectory = inode && inode.getUint16(0, true) >> 12 === 4;
   if (!isDirectory || inode.getUint32(0x04, true) !== blockBytes) return undefined;
   const hasExtents = (inode.getUint32(0x20, true) & EXTENTS_FLAG) !== 0;
-  if (hasExtents && inode.getUint16(0x2e, true) > 0) return undefined; // a tree with several levels
+  if (hasExtents && inode.getUint16(0x2e, true) > 0) return undefined; // a multi-level extent tree
   const first = hasExtents ? inode.getUint16(0x3a, true) * 2 ** 32 + inode.getUint32(0x3c, true) : inode.getUint32(0x28, true);
   const block = yield* read({ offset: first * blockBytes, bytes: blockBytes });
   return block && namesIn(block);
 }
 
-/** An entry has an inode, its own length, the length of its name, a type, and the name. */
+/** A directory entry has an inode, the entry's length, the name's length, a type, and the name. */
 function namesIn(block: DataView): string[] {
   const names: string[] = [];
   for (let at = 0; at + 8 <= block.byteLength; at += Math.max(8, block.getUint16(at + 4, true))) {

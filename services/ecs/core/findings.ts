@@ -1,14 +1,14 @@
-/** The state of a machine, and what is wrong with it. */
+/** Derives a guest's displayed state and its problems. */
 import type { Machine } from '../contract.ts';
 import type { KeeperStatus } from '../keeper-contract.ts';
 
-/** `unknown`: its keeper does not answer, so the guest may or may not run. */
+/** `unknown`: the keeper does not answer, so the guest may or may not be running. */
 export type MachineState = 'creating' | 'starting' | 'running' | 'migrating' | 'stopping' | 'stopped' | 'failed' | 'unknown' | 'removing';
 
-/** Pangu replaces a server that has failed within this time. */
+/** Shorter disk stalls are not reported: Pangu replaces a failed server within this time. */
 const DISK_WAIT_MS_MIN = 5_000;
 
-/** `keeper`: on the node of the record, if it answers. */
+/** `keeper`: the status of the keeper on the record's node, if it answers. */
 export function stateOf({ phase, wanted, node }: Machine, keeper: KeeperStatus | undefined): MachineState {
   if (phase) return phase;
   if (node === undefined) return wanted === 'stopped' ? 'stopped' : 'failed';
@@ -19,7 +19,7 @@ export function stateOf({ phase, wanted, node }: Machine, keeper: KeeperStatus |
   return keeper.failures > 0 ? 'failed' : 'starting';
 }
 
-/** For a machine with a `phase` and without a workflow. */
+/** Message for a guest that still has a `phase` although no workflow is creating or removing it. */
 export const halfMade = ({ name, phase }: Machine): string =>
   `${name} is only half ${phase === 'creating' ? 'made' : 'removed'}; this removes it: feitian ecs remove ${name}`;
 

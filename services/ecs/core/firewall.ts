@@ -1,8 +1,8 @@
 /**
- * The nftables rules in the network namespace of one machine. The guest is behind the bridge `guest`, and the world behind `world`, a device of slirp4netns.
- * The device `nodes` leads to the bridge of the computer. Its rules keep no state, so its connections survive a migration.
+ * The nftables rules in one guest's network namespace. The guest is behind the bridge `guest`, and the internet behind `world`, a slirp4netns device.
+ * The device `nodes` leads to the host's bridge; its rules are stateless, so its connections survive a migration.
  *
- * The guest may open connections to public addresses, and to what rules allow. Its packets are checked one by one, so a rule that ends also ends its connections.
+ * The guest may connect to public addresses, and to what rules allow. Every packet is checked, so removing a rule also ends its connections.
  */
 import type { Machine } from '../contract.ts';
 import { BRIDGE_NETWORK, isLoopback, MACHINE_NETWORK, SLIRP } from './addresses.ts';
@@ -21,13 +21,13 @@ const CLOSED = [
 ];
 
 export interface FirewallFacts extends Pick<Machine, 'address' | 'ports' | 'reaches'> {
-  /** IPv4 addresses of the cluster's computers. */
+  /** IPv4 addresses of the cluster's hosts. */
   hosts: readonly string[];
-  /** Ports of other machines, each with the port on 127.0.0.1 at which the keeper takes their connections. */
+  /** Ports of other guests that this one may reach, each with the port on 127.0.0.1 at which the keeper proxies the connections. */
   links: readonly { address: string; port: number; keeperPort: number }[];
 }
 
-/** Replaces all rules in one step. */
+/** An `nft` script that replaces all rules atomically. */
 export function firewallOf({ address, ports, reaches, hosts, links }: FirewallFacts): string {
   const lines = (each: readonly string[]): string => each.join('\n    ');
   const bridged = bridgedPorts({ ports });

@@ -1,27 +1,27 @@
-/** What a guest gets when it first boots as a new machine, also as a clone: its name, its network and its keys. */
+/** Configures a new or cloned guest on its first boot: host name, network and ssh keys. */
 import { shellWords } from '../../base/shell-words.ts';
 import type { Machine } from '../contract.ts';
 import { GUEST_MAC, gatewayOf, PREFIX_LENGTH, SLIRP } from './addresses.ts';
 
-/** In the formats of OpenSSH. */
+/** Both keys are in OpenSSH format. */
 export interface KeyPair {
   private: string;
   public: string;
 }
 
-/** `host` proves who the guest is. With `login`, the keeper and `ecs ssh` log in as root. */
+/** `host` is the guest's ssh host key. The keeper and `ecs ssh` use `login` to log in as root. */
 export interface MachineKeys {
   host: KeyPair;
   login: KeyPair;
 }
 
-/** The comment of login keys. A first boot removes those of earlier machines by it. */
+/** The ssh key comment of login keys. A first boot uses it to remove the login keys inherited from the disk's source. */
 export const LOGIN_KEY_COMMENT = 'feitian-machine';
 const FORGET_LOGINS = `[ ! -e /root/.ssh/authorized_keys ] || sed -i '/ ${LOGIN_KEY_COMMENT}$/d' /root/.ssh/authorized_keys`;
 
 type Facts = Pick<Machine, 'name' | 'id' | 'address' | 'keys'>;
 
-/** The files of a seed disk for cloud-init (NoCloud), by name. JSON is YAML. */
+/** The files of a seed disk for cloud-init (NoCloud), by name. They are JSON, which is valid YAML. */
 export function seedOf({ name, id, address, keys }: Facts, { host, login }: MachineKeys): Record<string, string> {
   const config = {
     disable_root: false,
@@ -45,14 +45,14 @@ export function seedOf({ name, id, address, keys }: Facts, { host, login }: Mach
   };
 }
 
-/** The first process of a container prints this line. Its network device exists then. */
+/** A container's init script prints this line, at which point its network device exists. */
 export const CONTAINER_BEGINS = 'feitian: booting';
-/** Its exit code if it cannot write its files. */
+/** Exit code of the init script if it cannot write its files. */
 export const SETUP_FAILED_CODE = 99;
 
 /**
- * The first process of a container. It does what cloud-init does for a virtual machine, which would take seconds and is in few container images. It runs
- * inside, so links on the disk lead nowhere else.
+ * The init script of a container. It replaces cloud-init, which takes seconds and is missing from most container images. It runs inside the
+ * container, so symlinks on the disk cannot lead out of it.
  */
 export function containerScriptOf({ name, id, keys }: Facts, { host, login }: MachineKeys): string {
   const print = (...lines: string[]): string => shellWords(['printf', '%s\\n', ...lines]);

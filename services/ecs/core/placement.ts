@@ -1,4 +1,4 @@
-/** Chooses the engine of machines, and their nodes. */
+/** Chooses the engine and the nodes for guests. */
 import { formatBytes } from '../../base/units.ts';
 import { EcsError, ENGINES, type Engine, type Kind, kindOf, MIB } from '../contract.ts';
 import type { NodeAbilities } from '../keeper-contract.ts';
@@ -8,24 +8,24 @@ import { OVERHEAD_MIB } from './service.ts';
 export interface Candidate {
   id: string;
   rack: string;
-  /** How many machines of the wanted size Fuxi can place there. */
+  /** How many guests of the requested size Fuxi can place on the node. */
   room: number;
-  /** What services take of it. */
+  /** Memory that services use on the node. */
   usedMiB: number;
-  /** Why it takes no new work. */
+  /** Why the node accepts no new work. */
   problem?: string | undefined;
 }
 export type ProbedNode = Candidate & NodeAbilities;
 
 export interface Wanted {
-  /** The best one first. */
+  /** Acceptable engines, in order of preference. */
   engines: readonly Engine[];
   count: number;
   cpu: number;
   memoryMiB: number;
-  /** For a live migration. */
+  /** The VM model (QEMU version and processor) that the target of a live migration must offer. */
   model?: string | undefined;
-  /** Racks and nodes that have machines of the same group. */
+  /** Nodes and racks of the other guests in the same group. */
   siblings: readonly { node: string; rack: string }[];
 }
 
@@ -40,14 +40,14 @@ export function enginesFor(origin: string, disk: { isBootable: boolean; root?: u
   return ENGINES.filter((engine) => (kind ? [kind] : kinds).includes(kindOf(engine)));
 }
 
-/** A machine keeps its kind. One that has had KVM never falls back to emulation, which is ten times slower. */
+/** The engines that an existing guest may restart with. It keeps its kind, and never falls back from KVM to emulation, which is ten times slower. */
 export const enginesAfter = (engine: Engine): Engine[] => (engine === 'emulation' ? ['kvm', engine] : [engine]);
 
 const ENGINE_TEXT: Record<Engine, string> = { kvm: 'a vm with KVM', container: 'a container', emulation: 'a vm without KVM' };
 
 /**
- * Takes the best engine that any node has, also if these nodes are full: lack of room is no reason for a slower machine. Then it takes the emptiest racks and
- * nodes. Errors: ProgramMissing, NoRoom.
+ * Picks the best engine that any node supports, even if those nodes are full: lack of capacity is no reason for a slower guest. Then picks the
+ * emptiest racks and nodes. Errors: ProgramMissing, NoRoom.
  */
 export function place(nodes: readonly ProbedNode[], wanted: Wanted): { engine: Engine; nodes: string[] } {
   const { engines, count, cpu, memoryMiB, model, siblings } = wanted;
@@ -79,7 +79,7 @@ export function place(nodes: readonly ProbedNode[], wanted: Wanted): { engine: E
   return { engine, nodes: chosen };
 }
 
-/** One sentence for each engine. */
+/** Explains what the nodes lack, in one sentence per engine. */
 export function whatIsMissing(nodes: readonly ProbedNode[], engines: readonly Engine[]): string {
   const sentence = (engine: Engine): string => {
     const reasons = [...new Set(nodes.map(({ lacks }) => lacks[engine]))];

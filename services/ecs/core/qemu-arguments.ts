@@ -4,23 +4,26 @@ import { GUEST_MAC } from './addresses.ts';
 export const QEMU = 'qemu-system-x86_64';
 
 export interface QemuPaths {
-  /** Unix sockets of the keeper. */
+  /** Unix sockets on which the keeper listens. */
   disk: string;
   control: string;
-  /** A unix socket that QEMU makes. */
+  /** The VNC unix socket, which QEMU creates. */
   screen: string;
   /** The directory with the files for cloud-init. */
   seed: string;
 }
 
-/** QEMU's named processors are slower to emulate, and on Intel's the guest would guard against Meltdown. */
+/** QEMU's named CPU models are slower to emulate, and on the Intel models the guest would enable Meltdown mitigations. */
 const X86_64_V2 = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt';
-/** RHEL 10 and its rebuilds need this level. QEMU emulates it since version 7.2, and leaves out what it lacks. Without `xsaveopt`, Linux can't turn on XSAVE there. */
+/**
+ * RHEL 10 and its rebuilds need this level. QEMU emulates it since version 7.2, and drops the features that it lacks. Without `xsaveopt`, Linux can't
+ * enable XSAVE under emulation.
+ */
 const X86_64_V3 = `${X86_64_V2},+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave,+xsaveopt`;
-/** Ends the model of an emulated vm. One without it was booted by an earlier version of Feitian, and keeps x86-64-v2 when it moves. */
+/** Suffix of an emulated VM's model. A VM without it was booted by an earlier version of Feitian, and keeps x86-64-v2 when it migrates. */
 export const V3_MODEL_SUFFIX = ', x86-64-v3';
 
-/** Without a limit, translated code could take 1 GiB. */
+/** QEMU's accelerator and CPU arguments. `tb-size` limits the cache of translated code, which could otherwise take 1 GiB. */
 export function acceleratorOf({ engine, model }: Pick<Boot, 'engine' | 'model'>): string[] {
   if (engine === 'kvm') return ['-accel', 'kvm', '-cpu', 'host'];
   return ['-accel', 'tcg,tb-size=128', '-cpu', model === undefined || model.endsWith(V3_MODEL_SUFFIX) ? X86_64_V3 : X86_64_V2];
@@ -35,7 +38,7 @@ export const nbdNodeOf = (socket: string, bytes: number) => ({
 });
 export const diskNodeOf = (bytes: number) => ({ driver: 'raw', 'node-name': 'disk', file: `nbd${bytes}`, discard: 'unmap' });
 
-/** The guest begins paused. A reboot ends QEMU, so that every boot takes the same way. */
+/** The VM starts paused. A reboot exits QEMU, so that every boot takes the same code path. */
 export function qemuArguments({ engine, model, cpu, memoryMiB, diskBytes, trim }: Boot, paths: QemuPaths, isArriving: boolean): string[] {
   const seed = { driver: 'vvfat', 'node-name': 'seed', dir: paths.seed, label: 'cidata', 'read-only': true };
   return [

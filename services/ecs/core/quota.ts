@@ -13,7 +13,7 @@ export const AMOUNT_TEXT: Record<keyof Use, (amount: number) => string> = {
   diskBytes: (bytes) => `${formatBytes(bytes)} of disks and snapshots`,
 };
 
-/** What the machines of a quota group and of its parts have. */
+/** Total resources of the guests in a quota group and its subgroups. */
 export function useOf(group: string, all: readonly Counted[]): Use {
   const machines = all.filter(({ quotaGroup }) => quotaGroup === group || quotaGroup.startsWith(`${group}/`));
   const sum = (amount: (machine: Counted) => number): number => machines.reduce((total, machine) => total + amount(machine), 0);
@@ -25,7 +25,7 @@ export function useOf(group: string, all: readonly Counted[]): Use {
   };
 }
 
-/** Refuses only what grows, so a group that is past its quota can still shrink. Errors: QuotaExceeded. */
+/** Rejects only increases, so a group that is over its quota can still shrink. Errors: QuotaExceeded. */
 export function assertQuotas(quotas: Quotas, before: readonly Counted[], after: readonly Counted[]): void {
   for (const [group, quota] of Object.entries(quotas)) {
     const [had, has] = [useOf(group, before), useOf(group, after)];

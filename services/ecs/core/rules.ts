@@ -1,4 +1,4 @@
-/** Who may reach which port. */
+/** Firewall rules: which guest may reach which port. */
 import { EcsError, type Machine, NODES, OUTSIDE } from '../contract.ts';
 import type { Rule } from '../work-contract.ts';
 import { contains } from './addresses.ts';
@@ -6,7 +6,7 @@ import { contains } from './addresses.ts';
 type Member = Pick<Machine, 'name' | 'group'>;
 type Rules = Pick<Machine, 'ports' | 'reaches'>;
 
-/** Whether a name stands for this machine, or for its group. */
+/** Whether `name` is the name of this guest or of its group. */
 export const isCalled = (machine: Member, name: string): boolean => machine.name === name || machine.group === name;
 
 export const mayReach = (from: Member, { ports }: Pick<Machine, 'ports'>, port: number): boolean =>
@@ -15,7 +15,7 @@ export const mayReach = (from: Member, { ports }: Pick<Machine, 'ports'>, port: 
 export const bridgedPorts = ({ ports }: Pick<Machine, 'ports'>): number[] =>
   ports.filter(({ from }) => from.includes(NODES)).map(({ port }) => port);
 
-/** The ports of other machines that a machine may reach. */
+/** The ports of other guests that a guest may reach. */
 export function linksOf(from: Machine, all: readonly Machine[]): { to: Machine; port: number }[] {
   return all
     .filter(({ id }) => id !== from.id)
@@ -30,7 +30,7 @@ export function hasRule({ ports, reaches }: Rules, { port, from, to }: Pick<Rule
   return from === OUTSIDE ? open?.routerPort !== undefined : (open?.from.includes(from) ?? false);
 }
 
-/** The other rules that let through all or some of what this one does, each as `<from> <to:port>`. `all`: the machines of the cluster. */
+/** The other rules that allow some or all of the same traffic, each as `<from> <to:port>`. `all`: the cluster's guests. */
 export function rulesBeside(machine: Machine, { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>, all: readonly Member[]): string[] {
   if (from === undefined)
     return machine.reaches
@@ -44,7 +44,7 @@ export function rulesBeside(machine: Machine, { port, from, to }: Pick<Rule, 'po
 
 const RULES_MAX = 100;
 
-/** For `outside`, `routerPort` must be chosen already. Errors: NotPossible. */
+/** Adds or removes a rule. For `outside`, the caller must have chosen `routerPort`. Errors: NotPossible. */
 export function withRule({ ports, reaches }: Rules, rule: Omit<Rule, 'machine' | 'user'>): Rules {
   const { allow, port, from, to } = rule;
   if (allow && !hasRule({ ports, reaches }, rule) && ports.length + reaches.length >= RULES_MAX)
@@ -61,7 +61,7 @@ export function withRule({ ports, reaches }: Rules, rule: Omit<Rule, 'machine' |
   return { ports: [...ports.filter((each) => each !== before), after].filter(isOpen).sort((a, b) => a.port - b.port), reaches };
 }
 
-/** A later machine with the name of a removed one must not get its rights. */
+/** Removes names from the rules, so that a later guest with the name of a removed one does not inherit its access. */
 export function withoutNames(ports: Machine['ports'], names: readonly string[]): Machine['ports'] {
   return ports.map((open) => ({ ...open, from: open.from.filter((name) => !names.includes(name)) })).filter(isOpen);
 }

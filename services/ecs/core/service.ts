@@ -1,12 +1,12 @@
-/** A machine as a service of Dayu, and at the routers. */
+/** Describes a guest as a Dayu service, and its routes at the routers. */
 import { applicationOf, type Machine, SSH_PORT } from '../contract.ts';
 
 export const KEEPER_ROLE = 'machine';
-/** What the keeper and QEMU need beside the memory of the guest. */
+/** Memory that the keeper and QEMU need on top of the guest's. */
 export const OVERHEAD_MIB = 256;
-/** A guest that has not shut down after this time loses its power. systemd gives each service 90 s. */
+/** A guest that has not shut down after this time is powered off. systemd gives each service 90 s. */
 export const SHUTDOWN_MS_MAX = 120_000;
-/** A keeper that hangs is a disk that hangs. Killing it ends the guest, so the limit is long. */
+/** Health check timeout. A hung keeper stalls the guest's disk, but killing the keeper kills the guest, so the timeout is long. */
 const SILENT_MS_MAX = 60_000;
 
 export function descriptorOf({ name, id, cpu, memoryMiB }: Machine) {
@@ -27,7 +27,7 @@ export function descriptorOf({ name, id, cpu, memoryMiB }: Machine) {
   };
 }
 
-/** The routers lead a port of theirs to the keeper that has registered under this role. */
+/** The routers forward one of their ports to the keeper that has registered under this role name. */
 export const routeOf = (port: number): string => `tcp${port}`;
 
 export const routesOf = ({ ports }: Pick<Machine, 'ports'>): Record<string, number> =>
@@ -35,10 +35,10 @@ export const routesOf = ({ ports }: Pick<Machine, 'ports'>): Record<string, numb
 
 export const sshPortOf = (machine: Pick<Machine, 'ports'>): number | undefined => routesOf(machine)[routeOf(SSH_PORT)];
 
-/** Below those of databases. */
+/** Router ports for guests. The range lies below that of the databases. */
 const PORTS = { first: 10_000, count: 5_000 };
 
-/** They begin at a place that the id decides, so that clusters on one computer seldom want the same. */
+/** Starts at an offset derived from the id, so that clusters on one host rarely want the same port. */
 export function* candidatePorts(id: string): Generator<number> {
   const start = Number.parseInt(id.slice(0, 6), 16);
   for (let i = 0; i < PORTS.count; i++) yield PORTS.first + ((start + i) % PORTS.count);

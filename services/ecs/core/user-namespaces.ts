@@ -1,4 +1,4 @@
-/** The settings with which distributions forbid user namespaces to users other than root, by their names for sysctl. */
+/** The sysctl settings with which distributions forbid unprivileged user namespaces. */
 export const USER_NAMESPACE_SETTINGS = {
   'kernel.apparmor_restrict_unprivileged_userns': {
     forbids: '1',
@@ -9,7 +9,7 @@ export const USER_NAMESPACE_SETTINGS = {
   'user.max_user_namespaces': { forbids: '0', allows: '10000', cause: 'user namespaces are switched off' },
 };
 
-/** `values`: those of the settings that this kernel has. @returns the cause and what to do; undefined if no setting is in the way */
+/** `values`: the current values of the settings that this kernel has. @returns the cause and the remedy; undefined if no setting forbids them */
 export function whyNoUserNamespaces(values: Readonly<Record<string, string | undefined>>): string | undefined {
   const found = Object.entries(USER_NAMESPACE_SETTINGS).find(([name, { forbids }]) => values[name]?.trim() === forbids);
   if (!found) return undefined;

@@ -1,8 +1,8 @@
 /**
- * Makes the rules of a machine true.
+ * Proxies the connections that a guest's firewall rules allow.
  *
- * - **From outside:** the keeper listens for each such port, and registers it for the routers.
- * - **To other machines:** the firewall leads the guest to a port of its keeper, which calls the keeper of the other machine. That one checks the rule.
+ * - **From outside:** the keeper listens for each routed port, and registers the listener with the routers.
+ * - **To other guests:** the firewall redirects the guest to a port of its keeper, which calls the other guest's keeper. That keeper checks the rule.
  */
 import type { Socket } from 'node:net';
 import { joinSockets } from '../../base/join-sockets.ts';
@@ -47,16 +47,16 @@ export class Connections {
     this.#inward = new Doors(services.host);
   }
 
-  /** `isHere`: the guest is on this node, and routers should lead here. One call at a time. */
+  /** Applies the current rules. `isHere`: the guest runs on this node, so routers should forward here. Calls must not overlap. */
   async update(machine: Machine, all: readonly Machine[], isHere: boolean): Promise<void> {
     [this.#machine, this.#all] = [machine, all];
     for (const [socket, { from, port }] of this.#linked) if (!this.#allows(from, port)) cut(socket);
 
-    const links = linksOf(machine, all).map((link) => ({ ...link, door: `${link.to.id}:${link.port}` }));
-    await this.#outward.set(new Map(links.map(({ door, to, port }) => [door, (socket) => this.#callOther(socket, to.id, port)])));
+    const links = linksOf(machine, all).map((link) => ({ ...link, listener: `${link.to.id}:${link.port}` }));
+    await this.#outward.set(new Map(links.map(({ listener, to, port }) => [listener, (socket) => this.#callOther(socket, to.id, port)])));
     this.links = links.map((link) => ({
       ...{ name: linkName(link), address: link.to.address, port: link.port },
-      keeperPort: this.#outward.get(link.door)!.port,
+      keeperPort: this.#outward.get(link.listener)!.port,
     }));
 
     const routed = isHere ? machine.ports.filter(({ routerPort }) => routerPort !== undefined).map(({ port }) => port) : [];
@@ -69,7 +69,7 @@ export class Connections {
     this.#register(machine, routed);
   }
 
-  /** Connects another machine to the guest, for as long as a rule lets it. Errors: NotPossible. */
+  /** Connects another guest to this one, for as long as a rule allows it. Errors: NotPossible. */
   async accept(from: string, port: number): Promise<Socket> {
     const socket = this.#allows(from, port) ? await this.#services.connect(port) : undefined;
     if (!socket || !this.#allows(from, port)) {
@@ -92,7 +92,7 @@ export class Connections {
     await callStream(socket, keeper.link({ machine: to.name, from: this.#machine!.id, port }));
   }
 
-  /** Does not wait for Nuwa. */
+  /** Registers the routed ports in Nuwa, without waiting for the result. */
   #register({ name }: Machine, ports: readonly number[]): void {
     const { nuwa, node, closing, log } = this.#services;
     const application = applicationOf(name);
@@ -103,7 +103,7 @@ export class Connections {
         this.#entries.get(port) ??
         new ServiceEntry({ nuwa, service: serviceName(application, role), name: node, onChange() {}, closing, log });
       this.#entries.set(port, entry);
-      // With `primary`, the routers cut the connections to the node before.
+      // `primary` makes the routers close their connections to the previous node.
       const info = {
         address: `tcp://${this.#inward.get(role)!.address}`,
         node,

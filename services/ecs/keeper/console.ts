@@ -1,13 +1,13 @@
-/** The text console of a machine, through all its boots. Its lines go to the log, and to everybody who is attached. */
+/** The text console of a guest, across reboots. Its output goes to the log and to all attached clients. */
 import { Duplex, type Readable, type Writable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 
-/** What somebody who attaches gets of the past. */
+/** Scrollback sent to a client that attaches. */
 const TAIL_BYTES = 4_096;
 const LINE_LENGTH_MAX = 2_000;
-/** A slower viewer is cut off, because the guest must not wait for it. */
+/** A client that falls further behind is disconnected, because the guest must not wait for it. */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
-/** A guest must not fill the disk of its node. A boot prints some 50 KiB. */
+/** Rate limit, so that a guest cannot fill its node's disk. A boot prints about 50 KiB. */
 const LOGGED_PER_MINUTE_MAX = 1024 * 1024;
 
 export class GuestConsole {
@@ -36,7 +36,7 @@ export class GuestConsole {
     output.once('end', () => this.#log(line));
   }
 
-  /** `keyboard`: of the guest that runs at that moment. The viewer ends when its typing does. */
+  /** `keyboard` returns the console input of the current boot. The returned stream ends when the client closes its input. */
   attach(keyboard: () => Writable | undefined): Duplex {
     const viewer: Duplex = new Duplex({
       read: () => {},
@@ -60,7 +60,7 @@ export class GuestConsole {
     if (this.#logged.length > LOGGED_PER_MINUTE_MAX)
       return this.#write('(the console prints too much; the rest of this minute is left out)');
     const line = stripVTControlCharacters(raw).replace(/[^\P{Cc}\t]/gu, '');
-    // The mark tells the guest's lines from the keeper's own.
+    // The prefix distinguishes the guest's lines from the keeper's own.
     if (line.trim() !== '') this.#write(`| ${line}`);
   }
 }

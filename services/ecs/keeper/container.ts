@@ -1,8 +1,8 @@
 /**
- * A system container: systemd-nspawn, with a user namespace and limits of its own.
+ * Runs a system container with systemd-nspawn, in its own user namespace and cgroup.
  *
- * Its root file system is mounted from a loop device on a file of nbdfuse, so the node needs no `nbd` module. The size of these is fixed, so they have the largest
- * one, and only the file system grows. The guest never sees the device.
+ * The root file system is mounted from a loop device on an nbdfuse file, so the node needs no `nbd` module. Neither can be resized, so both have the
+ * maximum disk size, and only the file system grows. The guest never sees the device.
  */
 
 import { once } from 'node:events';
@@ -20,19 +20,20 @@ import { childOf, startProgram, whileAlive } from './sandbox.ts';
 const POWER_OFF_SIGNAL = 38;
 const REBOOT_CODE = 133;
 
-/** A file system can end this much before its disk, because its last group of blocks has a least size. */
+/** A file system can be this much smaller than its disk, because its last block group has a minimum size. */
 const SLACK_BYTES = 8 * MIB;
 
 /**
- * Mounts the disk, joins the control groups, and runs the container. It has a mount namespace of its own: if nbdfuse were the last to end there, it would wait for
- * itself while the file system is unmounted.
+ * Shell script that mounts the disk, joins the cgroups, and runs the container. It has its own mount namespace: if nbdfuse were the last process to
+ * exit there, it would deadlock on unmounting the file system that it serves.
  *
- * - A loop device that is detached while it is open goes away with its last user, also after SIGKILL.
+ * - A loop device that is detached while open disappears with its last user, even after SIGKILL.
  * - Without direct I/O, the node would cache each block twice.
  * - Without `noinit_itable`, the kernel would write zeros over a sixtieth of the disk.
  * - `discard` frees the space of deleted files, since a container may not run fstrim.
- * - An empty /run hides the node's systemd. The directory of the sandbox may be below it, and is mounted again.
- * - Only systemd-nspawn joins the control groups. It moves on to a child group, and cgroup v2 gives the container controllers only if no process stays behind.
+ * - An empty /run hides the node's systemd. The sandbox's directory may be below /run, so it is mounted again.
+ * - Only systemd-nspawn joins the cgroups. It moves on to a child group, and cgroup v2 gives the container controllers only if no process stays
+ *   behind.
  */
 const RUN = `root=$1 file=$2 offset=$3 grow=$4; shift 4
 device=$(losetup --find --show --direct-io=on --offset "$offset" "$file"); exec 9<"$device"; losetup --detach "$device"
@@ -41,7 +42,7 @@ mount -t ext4 -o nodev,noinit_itable,discard "$device" "$root"; exec 9<&-
 sandbox=$(dirname "$root"); cd "$sandbox"; mount -t tmpfs tmpfs /run; mkdir -p "$sandbox"; mount --no-canonicalize --rbind . "$sandbox"; cd /
 code=0; (while [ "$1" != -- ]; do echo 0 >"$1/cgroup.procs" || exit; shift; done; shift; exec "$@") || code=$?
 sync -f "$root"; exit $code`;
-/** The kernel allows this only with the capability CAP_SYS_RESOURCE. */
+/** Online resize. The kernel allows it only with the capability CAP_SYS_RESOURCE. */
 const GROW_MOUNTED = 'resize2fs "$(findmnt -no SOURCE "$1")" "$2"';
 
 export async function startContainer({ machine, keys, boot, sandbox, disk, show, serveDisk }: GuestParts): Promise<Guest> {
@@ -59,7 +60,7 @@ export async function startContainer({ machine, keys, boot, sandbox, disk, show,
   const isSmaller = offset + bytes < boot.diskBytes - SLACK_BYTES;
   const sizeOn = (diskBytes: number): string => `${Math.floor((diskBytes - offset) / 1024)}K`;
 
-  // It writes its process id when the file is mounted.
+  // nbdfuse prints its pid once the file is mounted.
   const fuse = sandbox.start(['sh', '-c', '{ nbdfuse -P /dev/fd/3 "$1" --unix "$2" 3>&1 >&2; } | cat', 'sh', file, socket]);
   await whileAlive(fuse, 'nbdfuse has failed', once(fuse.process.stdout, 'data'));
 
@@ -117,14 +118,14 @@ function untilPrinted(output: NodeJS.ReadableStream, line: string): Promise<void
   });
 }
 
-/** systemd-nspawn has another child for a moment. */
+/** Finds the container's init process among the children of systemd-nspawn, which briefly has another child. */
 async function initOf(supervisor: number): Promise<number> {
   const children = (await readFile(`/proc/${supervisor}/task/${supervisor}/children`, 'utf8')).trim().split(' ');
   for (const pid of children) if (/^NSpid:.*\t1$/m.test(await readFile(`/proc/${pid}/status`, 'utf8').catch(() => ''))) return Number(pid);
   throw new EcsError('GuestFailed', 'the container has ended at once');
 }
 
-/** With the node's own `ip`, because an image may have none. */
+/** Uses the node's `ip` program, because the image may have none. */
 async function setAddress(init: number, address: string): Promise<void> {
   const ip = startProgram(['nsenter', `--target=${init}`, '--net', 'ip', '-batch', '-']);
   ip.process.stdin.end(

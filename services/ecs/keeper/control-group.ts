@@ -1,4 +1,4 @@
-/** Limits the processors, memory and processes of a container, and measures them. Knows both versions of control groups. */
+/** Limits and measures a container's CPU, memory and process count, with cgroup v1 or v2. */
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const PERIOD_US = 100_000;
 const PROCESSES_MAX = 16_384;
 
 export interface ControlGroup extends Pick<Guest, 'use'> {
-  /** A process joins the group by joining each of them. */
+  /** One cgroup directory per hierarchy. A process must join all of them. */
   directories: string[];
 }
 
@@ -29,9 +29,10 @@ export async function makeControlGroup(
 
   for (const directory of directories) await mkdir(directory, { recursive: true });
   if (isV2) {
-    // The node's systemd takes away the controllers that its own units don't need, and their limits with them. It can't while a child passes them on.
+    // The node's systemd disables the controllers that its own units don't need, which drops their limits. It can't while a child group delegates
+    // them.
     for (const directory of [root, join(root, name)]) await enableControllers(directory);
-    // systemd-nspawn passes on only the controllers that the first process of the sandbox has.
+    // systemd-nspawn delegates only the controllers that the sandbox's init process has.
     await mkdir(join(root, name, LEAF_GROUP));
     await writeFile(join(root, name, LEAF_GROUP, 'cgroup.procs'), String(pid));
   }

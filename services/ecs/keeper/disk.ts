@@ -1,12 +1,13 @@
 /**
  * The disk of a guest: a `random` file in Pangu.
  *
- * **It never fails a request.** A guest takes an error for a broken disk, and makes its file system read-only. So a request waits, and is repeated until Pangu
- * answers. Each write is on the disks of its replicas before it is confirmed, so opening the file again loses nothing.
- * After an outage, writes wait for a second chunk server rather than go to one alone.
+ * **Requests never fail.** A guest treats an I/O error as a broken disk, and makes its file system read-only. So a request is retried until Pangu
+ * answers. Each write is durable on its replicas before it is acknowledged, so reopening the file loses nothing. After an outage, writes wait for a
+ * second chunk server rather than go to a single replica.
  *
- * **One guest writes.** Pangu admits one writer at a time. But a keeper that was cut off must not open the file again after another guest has changed it. So every
- * keeper first puts itself into the record as `owner`, and checks after each opening that it still is. If so, nobody else can have written.
+ * **Writers are fenced.** Pangu admits one writer at a time, but a partitioned keeper must not reopen the file after another keeper has changed it.
+ * So every keeper first stores its token as the record's `owner`, and checks after each open that it is still the owner. If so, no other keeper can
+ * have written.
  */
 
 import { backoffMs } from '../../base/backoff.ts';
@@ -20,9 +21,9 @@ import { dataRuns } from '../sparse.ts';
 
 export interface DiskOptions {
   path: string;
-  /** A client of its own for each opening. Closing it frees the file, also when the handle can't be closed any more. */
+  /** Creates a new Pangu client for each open. Closing the client releases the file, even when the handle cannot be closed. */
   connect(): PanguClient;
-  /** Asks Nuwa. */
+  /** Checks in Nuwa that this keeper is still the record's `owner`. */
   isOwner(): Promise<boolean>;
   onRequest(operation: 'read' | 'write', bytes: number, ms: number): void;
   log: Logger;
@@ -34,7 +35,7 @@ interface Opening {
 }
 
 const RETRY = { firstMs: 20, maxMs: 1_000 };
-/** After this time masters close the file in our place, which takes them longer. */
+/** How long to wait for the handle to close. After that the Pangu masters close the file, which takes longer. */
 const CLOSE_MS_MAX = 5_000;
 
 export class Disk {
@@ -56,7 +57,7 @@ export class Disk {
     return this.#ending.signal;
   }
 
-  /** Until this is called, the disk can only be read. Resolves when the file is open for writing. */
+  /** Makes the disk writable; until then it is read-only. Resolves when the file is open for writing. */
   async acquire(): Promise<void> {
     this.#isWriter = true;
     this.#drop();
@@ -89,11 +90,11 @@ export class Disk {
     this.#options.onRequest('write', data.length, performance.now() - beganMs);
   }
 
-  /** Frees the chunks within the range, and sets the rest of it to zeros: a loop device also uses trim to write zeros. */
+  /** Frees the whole chunks within the range, and zeroes the rest of it, because a loop device also uses trim to write zeros. */
   trim(position: number, length: number): Promise<void> {
     const end = position + length;
     return this.#use(async (file) => {
-      // Masters of the released version cannot discard.
+      // Pangu masters of the released version cannot discard.
       const isDiscarded = await file.discard(position, length).then(() => true, unless('Unimplemented'));
       const from = Math.min(end, Math.ceil(position / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES);
       const to = isDiscarded ? Math.max(from, Math.floor(end / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES) : from;
@@ -102,7 +103,7 @@ export class Disk {
     });
   }
 
-  /** Never shrinks it: a restored disk can be newer than its record. @returns its size */
+  /** Never shrinks the disk, because a restored disk can be newer than its record. @returns the resulting size */
   growTo(bytes: number): Promise<number> {
     return this.#use(async (file, pangu) => {
       const { size } = await pangu.stat(this.#options.path);
@@ -111,7 +112,7 @@ export class Disk {
     });
   }
 
-  /** The clone has all confirmed writes. Does nothing if it exists. Errors: those of Pangu. */
+  /** The clone contains all acknowledged writes. Does nothing if `to` exists. Errors: those of Pangu. */
   async cloneTo(to: string): Promise<void> {
     const { pangu, file } = await this.#use(async (file, pangu) => ({ pangu, file }));
     await pangu.clone(file, to, { parents: true }).catch((error) => {
@@ -133,7 +134,7 @@ export class Disk {
           const why = messageOf(error);
           if (why !== this.wait?.why) this.#options.log.warn({ why }, 'disk.waits');
           this.wait = { sinceMs: this.wait?.sinceMs ?? Date.now(), why };
-          // Without space, the handle is still good.
+          // An out-of-space error leaves the handle usable.
           if (this.#opening === opening && !hasCode(error, 'ENOSPC', 'EDQUOT')) this.#drop();
           await pause(backoffMs(failures, systemRandom, RETRY), this.ended);
         }
@@ -168,7 +169,7 @@ export class Disk {
     const closed = file.then((open) => open.close()).catch(() => {});
     const late = pause(CLOSE_MS_MAX, new AbortController().signal, { ref: false });
     this.#closed = Promise.race([closed, late]).then(() => {
-      // It may wait for Nuwa, and an opening that is still under way leaves its mark there only later.
+      // Not awaited, because closing may wait for Nuwa. Closed twice, because an open that is still in flight registers in Nuwa only later.
       void pangu.close();
       void closed.then(() => pangu.close());
     });

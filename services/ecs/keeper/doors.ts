@@ -8,7 +8,7 @@ interface Door {
   sockets: Set<Socket>;
 }
 
-/** TCP ports of the keeper that exist as long as a rule does. Closing one ends its connections. */
+/** The keeper's TCP listeners, one per firewall rule. Closing a listener resets its connections. */
 export class Doors {
   readonly #host: string;
   readonly #open = new Map<string, Door>();
@@ -21,7 +21,7 @@ export class Doors {
     return this.#open.get(name);
   }
 
-  /** Opens a port for each name, and closes all others. A connection whose handler fails is reset. One call at a time. */
+  /** Opens a listener for each name, and closes all others. A connection whose handler fails is reset. Calls must not overlap. */
   async set(wanted: ReadonlyMap<string, (socket: Socket) => Promise<unknown>>): Promise<void> {
     for (const [name, { server, sockets }] of this.#open) {
       if (wanted.has(name)) continue;
@@ -42,5 +42,5 @@ export class Doors {
   }
 }
 
-/** Unlike an ordinary end, a reset tells the other side that it has not got everything. */
+/** Unlike a normal close, a TCP reset tells the peer that the data is incomplete. */
 export const cut = (socket: Socket): unknown => socket.destroyed || socket.resetAndDestroy();

@@ -6,17 +6,17 @@ import type { Disk } from './disk.ts';
 import type { Login } from './login.ts';
 import type { Sandbox } from './sandbox.ts';
 
-/** How a guest has ended: as it wanted, or with an error. */
+/** How a guest ended: by its own request, or with an error. */
 export type GuestEnd = 'poweroff' | 'reboot' | Error;
 
-/** A virtual machine or a container that has been started. It is killed with its sandbox. */
+/** A started VM or container. It is killed with its sandbox. */
 export interface Guest {
   readonly ended: Promise<GuestEnd>;
-  /** Where people type. */
+  /** Input of the text console. */
   readonly keyboard: Writable;
-  /** Asks it to shut down. A guest that is still booting may not hear this. */
+  /** Asks the guest to shut down. A guest that is still booting may miss the request. */
   pressPowerButton(): Promise<void>;
-  /** Tells it that the disk has grown, and grows its root file system. */
+  /** Tells the guest that its disk has grown, and grows its root file system. */
   growDisk(bytes: number, login: Login): Promise<void>;
   use(): Promise<{ cpuSeconds: number; memoryBytes: number }>;
 }
@@ -27,8 +27,8 @@ export interface GuestParts {
   boot: Boot;
   sandbox: Sandbox;
   disk: Disk;
-  /** Gets the output of the console. */
+  /** Receives the console's output. */
   show(output: Readable): void;
-  /** Serves the disk at a socket in the sandbox. `bytes`: the size that clients are told. @returns its path */
+  /** Serves the disk over NBD on a socket in the sandbox. `bytes`: the size reported to clients. @returns the socket's path */
   serveDisk(bytes: () => number): Promise<string>;
 }

@@ -10,8 +10,9 @@ import type { Keeper } from './keeper.ts';
 const done = (): Record<string, never> => ({});
 const problemOf = (work: Promise<void>): Promise<{ problem?: string }> => work.then(done, (error) => ({ problem: reasonOf(error) }));
 
+/** The RPC handlers of a keeper. `machine` in a request is the guest's name. */
 export function keeperCalls(keeper: Keeper, console: GuestConsole) {
-  /** The rights of a caller are checked for the machine that it names. */
+  /** A caller is authorized for the guest named in the request, so that must be this keeper's guest. */
   const named = (machine: string): Keeper => {
     if (machine !== keeper.machine.name) throw new EcsError('UnknownMachine', `this is not the keeper of ${machine}`);
     return keeper;

@@ -1,4 +1,6 @@
-/** Makes the guest on this node match the record: boots it, boots it again after a crash, shuts it down, and kills it when it belongs elsewhere. */
+/**
+ * Reconciles the guest on this node with its record: boots it, reboots it after a crash, shuts it down, and kills it when it belongs on another node.
+ */
 import { EventEmitter, once } from 'node:events';
 import { backoffMs } from '../../base/backoff.ts';
 import { hasCode, messageOf, reasonOf } from '../../base/errors.ts';
@@ -22,9 +24,9 @@ export type KeeperServices = Omit<RunServices, 'firewall' | 'bridge'> &
 
 interface News {
   all?: readonly Machine[];
-  /** The addresses that guests must not reach. */
+  /** Addresses of the cluster's hosts, which guests must not reach. */
   hosts?: readonly string[];
-  /** The sandbox of this computer's bridge. */
+  /** Pid of the sandbox of this host's bridge; null if no bridge runs. */
   bridge?: number | null;
 }
 
@@ -32,7 +34,7 @@ const BOOT_AGAIN = { firstMs: 500, maxMs: 30_000 };
 const REST_MS = 90_000;
 
 export class Keeper {
-  /** The newest record that it has seen. */
+  /** The newest record that the keeper has seen. */
   machine: Machine;
   run: Run | undefined;
   readonly connections: Connections;
@@ -45,7 +47,7 @@ export class Keeper {
   #applying: Promise<unknown> = Promise.resolve();
   #applied = { revision: 0, links: [] as string[] };
   #last: Pick<KeeperStatus, 'failures' | 'problem' | 'wasCutOff'> = { failures: 0 };
-  /** Of the run that has arrived and was told to go on. */
+  /** Owner token of the migrated-in run that has already been resumed. */
   #resumed: string | undefined;
   #resting: NodeJS.Timeout | undefined;
   #departure: { done: Promise<void>; cancel: AbortController; sentBytes: number } | undefined;
@@ -80,7 +82,7 @@ export class Keeper {
     this.#see(own ?? this.#removed());
   }
 
-  /** Reads the record now. A caller may know a newer one than `follow` has brought. */
+  /** Rereads the record, because a caller may know a newer revision than `follow` has delivered. */
   refresh(): Promise<Machine> {
     return this.#update(() => undefined);
   }
@@ -96,14 +98,14 @@ export class Keeper {
     }
   }
 
-  /** Shuts the guest down. The record still wants it, so the next keeper boots it. */
+  /** Shuts the guest down. The record still says `running`, so the next keeper boots it. */
   stop(): void {
     this.#stopping.abort();
     this.#departure?.cancel.abort(new Error('its keeper is stopping'));
     void this.run?.shutDown({ isHurried: true });
   }
 
-  /** Shuts the guest down while Pangu is still there. Resolves when it has ended. */
+  /** Shuts the guest down while Pangu is still up, and keeps it down for `STAY_DOWN_MS`. Resolves when it has stopped. */
   async rest(): Promise<void> {
     clearTimeout(this.#resting);
     this.#resting = setTimeout(() => {
@@ -113,12 +115,12 @@ export class Keeper {
     await Promise.all([this.run?.shutDown({ isHurried: true }), this.run?.ended]);
   }
 
-  /** Errors: NotPossible, GuestFailed. */
+  /** Live-migrates the guest to the record's `moveTo` node. Errors: NotPossible, GuestFailed. */
   async move(): Promise<void> {
     const { moveTo, node } = await this.refresh();
     const target = await new Keepers(this.#services).of({ ...this.machine, node: moveTo });
     if (this.#departure) return await this.#departure.done;
-    if (node !== this.#services.node) return; // an earlier call has moved it
+    if (node !== this.#services.node) return; // an earlier call has migrated the guest
     const run = this.running();
     if (!target) throw new EcsError('NotPossible', `its keeper on ${moveTo} does not answer`);
     if (run.state !== 'running') throw new EcsError('NotPossible', `it is ${run.state}`);
@@ -126,7 +128,7 @@ export class Keeper {
     const handOver = async (owner: string): Promise<boolean> => {
       const change = { node: moveTo, owner, moveTo: undefined };
       const after = await this.#insist((machine) => (machine.owner === run.owner && machine.moveTo === moveTo ? change : undefined));
-      // The record may have been changed or not, so the guest must not go on.
+      // It is unknown whether the record was changed, so the guest must not resume.
       if (!after) run.kill('its keeper stopped during a migration');
       return after?.owner === owner;
     };
@@ -137,7 +139,7 @@ export class Keeper {
     await done.finally(() => (this.#departure = undefined));
   }
 
-  /** @returns its name as owner. Errors: NotPossible, GuestFailed. */
+  /** Receives an incoming migration. @returns the new run's owner token. Errors: NotPossible, GuestFailed. */
   async receive(boot: Boot, stream: StreamContext<Piece, Piece>): Promise<string> {
     const machine = await this.refresh();
     await this.#applying;
@@ -226,13 +228,13 @@ export class Keeper {
     return after;
   }
 
-  /** Waits while Nuwa is away. @returns undefined if the keeper stops first */
+  /** Updates the record, retrying while Nuwa is unavailable. @returns undefined if the keeper stops first */
   #insist(decide: (machine: Machine) => Partial<Machine> | undefined): Promise<Machine | undefined> {
     const onFailure = (error: unknown): void => this.#services.log.warn({ error: messageOf(error) }, 'record.not_written');
     return persist(() => this.#update(decide), { signal: this.#stopping.signal, onFailure });
   }
 
-  /** Stands in for the record of a machine that was removed. */
+  /** A placeholder record for a guest that was removed. */
   #removed(): Machine {
     return { ...this.machine, revision: Number.MAX_SAFE_INTEGER, node: undefined, owner: undefined, moveTo: undefined };
   }

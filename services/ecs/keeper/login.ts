@@ -1,4 +1,4 @@
-/** The keeper logs in to its guest by ssh. So the guest needs no agent, and ready means that a login works. */
+/** The keeper runs commands in its guest over ssh. So the guest needs no agent, and counts as ready when a login works. */
 import { once } from 'node:events';
 import { SSH_PORT } from '../contract.ts';
 import type { Network } from './network.ts';
@@ -9,7 +9,7 @@ const RUN_MS_MAX = 120_000;
 const ANSWER_MS_MAX = 20_000;
 const OWN_OPTIONS = ['-F', 'none', '-T', '-o', 'BatchMode=yes', '-o', `ConnectTimeout=${ANSWER_MS_MAX / 1_000}`];
 
-/** Whether sshd has answered, but does not accept our key, or has another host key. */
+/** Whether sshd answered, but rejected our key or has an unexpected host key. */
 export const isRefusal = ({ message }: Error): boolean => /Permission denied|Host key verification failed/.test(message);
 
 export class Login {
@@ -21,7 +21,7 @@ export class Login {
     this.#options = options;
   }
 
-  /** Whether sshd answers. Asking costs far less than starting ssh. */
+  /** Whether sshd answers. This TCP probe costs far less than starting ssh. */
   async answers(): Promise<boolean> {
     const socket = await this.#network.connect(SSH_PORT).catch(() => undefined);
     if (!socket) return false;
@@ -36,7 +36,7 @@ export class Login {
     return this.#session(command, async () => '');
   }
 
-  /** A guest's clock stands still while it is paused. The time is sent after the login, which can take seconds. */
+  /** Sets the guest's clock, which stands still during a pause. The time is sent after the login, which can take seconds. */
   setClock(): Promise<void> {
     return this.#session('echo; read -r now && date -s "@$now"', async (ssh) => {
       await whileAlive(ssh, 'ssh', once(ssh.process.stdout, 'data'));

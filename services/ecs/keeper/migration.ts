@@ -1,8 +1,9 @@
 /**
- * Live migration of a virtual machine. QEMU sends the memory through the two keepers, so it travels with the cluster's keys and TLS.
+ * Live migration of a VM. QEMU sends the memory through the two keepers, so the transfer uses the cluster's keys and TLS.
  *
- * The target stays paused, and can only read the disk. When it has everything, the source closes the disk, and makes the target `node` and `owner` of the record in
- * one write. Only then does the target open the disk and go on. If the record is not changed, the source goes on. So at no moment do both run.
+ * The target stays paused, with read-only access to the disk. When it has all the memory, the source closes the disk and makes the target the
+ * record's `node` and `owner` in one write. Only then does the target open the disk and resume. If the record is not changed, the source resumes. So
+ * the two never run at the same time.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -18,7 +19,7 @@ import type { Run } from './run.ts';
 import { QEMU_DIRECTORY } from './vm.ts';
 
 const LOOK_MS = 250;
-/** QEMU slows down a guest that writes its memory faster than it is sent. If that does not help either, the migration ends. */
+/** QEMU throttles a guest that dirties memory faster than it is sent. The migration still fails after sending this many times the guest's memory. */
 const MEMORY_ROUNDS_MAX = 20;
 const STALLED_MS_MAX = 60_000;
 
@@ -28,11 +29,11 @@ export interface Departure {
   /** Aborts when the migration is no longer wanted. */
   signal: AbortSignal;
   onProgress(sentBytes: number): void;
-  /** Changes the record. @returns false if the migration is no longer wanted */
+  /** Makes the target the record's owner. @returns false if the migration was cancelled */
   handOver(owner: string): Promise<boolean>;
 }
 
-/** Errors: GuestFailed, when the guest goes on here. */
+/** Errors: GuestFailed, in which case the guest keeps running here. */
 export async function sendGuest(run: Run, departure: Departure): Promise<void> {
   run.state = 'leaving';
   try {
@@ -45,7 +46,7 @@ export async function sendGuest(run: Run, departure: Departure): Promise<void> {
   }
 }
 
-/** When this ends, QEMU's migration has ended too. @returns the name of the target as owner */
+/** When this settles, QEMU's migration has ended too. @returns the target's owner token */
 async function sendMemory(run: Run, { machine, target, signal, onProgress }: Departure): Promise<string> {
   const { sandbox, vm } = run.running();
   const { qmp } = vm!;
@@ -94,7 +95,7 @@ export async function receiveGuest(run: Run, stream: StreamContext<Piece, Piece>
     const [status] = await Promise.all([ended, answerStream(connect({ path, allowHalfOpen: true }), stream)]);
     if (status !== 'completed') throw new Error('QEMU could not load it');
   } catch (error) {
-    // QEMU says why when it ends.
+    // Wait for QEMU to exit, because it then reports the cause.
     await pause(1_000, run.disk.ended);
     run.kill(reasonOf(error));
     throw new EcsError('GuestFailed', reasonOf(await run.ended));
@@ -108,7 +109,7 @@ async function prepare(qmp: Qmp): Promise<void> {
   await qmp.call('migrate-set-parameters', { 'max-bandwidth': 10 * GIB });
 }
 
-/** @returns the last status of the next migration */
+/** @returns the final status of the next migration */
 function untilEnd({ events }: Qmp, guestEnded: AbortSignal): Promise<string> {
   return new Promise((resolve) => {
     events.removeAllListeners('MIGRATION');

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 
 /** A write is durable when it resolves, so a flush has nothing to do. */
 export interface BlockDevice {
-  /** As a new connection is told. */
+  /** The size reported to a new connection. */
   readonly bytes: number;
   read(position: number, length: number): Promise<Buffer>;
   write(position: number, data: Buffer): Promise<void>;
@@ -17,16 +17,16 @@ const COMMAND = { read: 0, write: 1, disconnect: 2, flush: 3, trim: 4 };
 const [EINVAL, ENOSPC] = [22, 28];
 /** Fixed newstyle, no zeros. */
 const HANDSHAKE_FLAGS = 1 | 2;
-/** Has flags, takes flush, takes FUA, takes trim. */
+/** NBD_FLAG_HAS_FLAGS, SEND_FLUSH, SEND_FUA and SEND_TRIM. */
 const EXPORT_FLAGS = 1 | 4 | 8 | 32;
 const OPTION_BYTES_MAX = 64 * 1024;
-/** What the protocol lets clients assume. A trim carries no data, and may be longer. */
+/** The maximum that the protocol lets clients assume. A trim carries no data, and may be longer. */
 const REQUEST_BYTES_MAX = 32 * 1024 * 1024;
-/** More requests are not read meanwhile, which bounds the memory. Small ones count as 64 KiB. */
+/** Backpressure: no further requests are read while this many bytes are in flight. Small requests count as 64 KiB. */
 const OPEN_BYTES_MAX = 16 * 1024 * 1024;
 const REQUEST_COST_MIN = 64 * 1024;
 
-/** Resolves when the client has left. Rejects if it breaks the protocol, or if the device fails; the connection is then closed. */
+/** Resolves when the client disconnects. Rejects, and closes the connection, if the client violates the protocol or the device fails. */
 export async function serveNbd(socket: Socket, device: BlockDevice): Promise<void> {
   const input = new ExactReader(socket);
   try {
@@ -38,7 +38,7 @@ export async function serveNbd(socket: Socket, device: BlockDevice): Promise<voi
   }
 }
 
-/** @returns false if the client wants no device */
+/** @returns false if the client aborts the handshake */
 async function negotiate(socket: Socket, input: ExactReader, bytes: number): Promise<boolean> {
   socket.write(Buffer.concat([Buffer.from('NBDMAGICIHAVEOPT'), Buffer.of(0, HANDSHAKE_FLAGS)]));
   await input.read(4);

@@ -1,6 +1,6 @@
 /**
- * The network of one boot. slirp4netns connects the sandbox to the world as an ordinary program of the node, so nothing changes in the node's own network, and no
- * root is needed. The firewall is in the sandbox, outside of the guest (core/firewall.ts).
+ * The network of one boot. slirp4netns connects the sandbox to the internet from user space, so the node's own network is unchanged and no root is
+ * needed. The firewall is in the sandbox, outside the guest (core/firewall.ts).
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -43,24 +43,24 @@ export class Network {
     return network;
   }
 
-  /** One call at a time. */
+  /** Applies the firewall rules. Calls must not overlap. */
   async filter(facts: FirewallFacts): Promise<void> {
     const rules = firewallOf(facts);
     if (rules !== this.#rules) await this.#sandbox.run(['nft', '-f', '/dev/stdin'], rules);
     this.#rules = rules;
   }
 
-  /** Connects the machine to the bridge in the sandbox of this process, or to none. One call at a time. */
+  /** Connects the guest to the bridge whose sandbox has the pid `bridge`, or disconnects it. Calls must not overlap. */
   async plug(address: string, bridge: number | undefined): Promise<void> {
     if (bridge === this.#plugged) return;
     this.#plugged = undefined;
-    await this.#sandbox.run(['ip', 'link', 'delete', 'nodes']).catch(() => {}); // there is none, or it went with its bridge
+    await this.#sandbox.run(['ip', 'link', 'delete', 'nodes']).catch(() => {}); // the device does not exist, or disappeared with its bridge
     if (bridge === undefined) return;
     const port = `m${this.#sandbox.pid}`;
     const own = `name nodes netns ${this.#sandbox.pid} address ${macOf(address)} mtu ${BRIDGE_MTU}`;
     await ip(`link add ${own} type veth peer name ${port} netns ${bridge}`);
     await this.#sandbox.run(['ip', 'link', 'set', port, 'master', SWITCH, 'up'], '', bridge);
-    // With `arp_notify`, all bridges learn at once where the machine is now.
+    // With `arp_notify`, all bridges learn the guest's new location at once.
     const settings = 'cd /proc/sys/net/ipv4; echo 1 >conf/nodes/arp_notify; echo 0 >neigh/nodes/proxy_delay; exec ip -batch -';
     const commands = [
       `address add ${gatewayOf(address)}/32 dev nodes`,
@@ -72,7 +72,7 @@ export class Network {
     this.#plugged = bridge;
   }
 
-  /** @returns a port on 127.0.0.1 that leads to this port of the guest */
+  /** @returns a port on 127.0.0.1 that is forwarded to this port of the guest */
   forward(port: number): Promise<number> {
     if (!this.#forwards.has(port)) {
       const added = this.#addForward(port);
@@ -88,7 +88,7 @@ export class Network {
     return socket;
   }
 
-  /** Bytes since the sandbox began, as the guest would count them. */
+  /** Bytes received and sent by the guest since the sandbox started. */
   async traffic(): Promise<{ in: number; out: number }> {
     const devices = await readFile(`/proc/${this.#sandbox.pid}/net/dev`, 'utf8');
     const numbers = /world:(.*)/.exec(devices)![1]!.trim().split(/\s+/).map(Number);

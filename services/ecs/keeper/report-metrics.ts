@@ -2,11 +2,11 @@ import { createMetrics, type Sample, tellWhenAsked } from '../../base/metrics.ts
 import { MACHINE_METRICS } from '../metrics.ts';
 import type { Keeper, KeeperServices } from './keeper.ts';
 
-/** @returns the functions with which the keeper counts */
+/** Registers the guest's metrics. @returns the callbacks through which the keeper counts boots and disk requests */
 export function reportMetrics(machine: string, keeper: () => Keeper): Pick<KeeperServices, 'onBoot' | 'onRequest'> {
   const metrics = createMetrics(MACHINE_METRICS);
   const one = (value: number | undefined): Sample<'machine'>[] => (value === undefined ? [] : [{ labels: { machine }, value }]);
-  // Both fail for a guest that has just ended.
+  // Both readings fail for a guest that has just ended.
   const use = async () =>
     await keeper()
       .run?.parts?.guest.use()
@@ -24,7 +24,7 @@ export function reportMetrics(machine: string, keeper: () => Keeper): Pick<Keepe
     Object.entries((await traffic()) ?? {}).map(([direction, value]) => ({ labels: { machine, direction }, value })),
   );
 
-  // Plain numbers, because there can be thousands of requests in a second.
+  // Plain numbers instead of counters, because there can be thousands of requests per second.
   const disk = { read: { diskRequests: 0, diskBytes: 0, diskSeconds: 0 }, write: { diskRequests: 0, diskBytes: 0, diskSeconds: 0 } };
   for (const name of ['diskRequests', 'diskBytes', 'diskSeconds'] as const)
     tellWhenAsked(metrics[name], () =>

@@ -1,4 +1,4 @@
-/** A guest on this node, from its boot or its arrival until it has ended or left. */
+/** One run of a guest on this node: from its boot or incoming migration until it stops or migrates away. */
 import { once } from 'node:events';
 import { messageOf, reasonOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
@@ -26,7 +26,10 @@ export interface RunServices extends Pick<DiskOptions, 'connect' | 'onRequest'> 
   nuwa: NuwaClient;
   console: GuestConsole;
   firewall(): FirewallFacts;
-  /** The sandbox of the bridge that the guest should be connected to now, also without a rule, so that its firewall can refuse. Errors: NotPossible. */
+  /**
+   * Sandbox pid of the bridge to connect the guest to. It is connected even without a rule, so that its firewall can reject connections. Errors:
+   * NotPossible.
+   */
   bridge(): number | undefined;
   log: Logger;
 }
@@ -43,31 +46,31 @@ export interface Started {
 const PRESS_AGAIN_MS = 2_000;
 /** A Tubo that stops gives its instances only 4 s. */
 const SYNC_MS_MAX = 2_500;
-/** A boot that takes longer is a problem. */
+/** A boot that takes longer is reported as a problem. */
 const BOOT_MS_USUAL = { kvm: 90_000, container: 60_000, emulation: 900_000 };
-/** The pause between two logins is this share of the time since the boot. */
+/** The delay between login attempts is this fraction of the time since boot. */
 const LOGIN_PAUSE = { share: 0.03, minMs: 50, maxMs: 10_000 };
 
 export class Run {
   state: Exclude<KeeperStatus['state'], 'stopped'>;
   problem: string | undefined;
-  /** Why it is on no bridge. */
+  /** Why the guest is not connected to a bridge. */
   unbridged: string | undefined;
   /** Whether sshd has ever answered. */
   wasUp = false;
-  /** Its name as `owner` of the record. */
+  /** This run's fencing token, stored as the record's `owner`. */
   readonly owner: string;
   readonly boot: Boot;
   readonly disk: Disk;
   readonly started: Promise<Started>;
   /** Set when `started` has resolved. */
   parts: Started | undefined;
-  /** Resolves when its processes are gone, and its disk is closed. */
+  /** Resolves when the guest's processes have exited and its disk is closed. */
   readonly ended: Promise<GuestEnd>;
   readonly #services: RunServices;
   #filtering: Promise<unknown> = Promise.resolve();
 
-  /** `arriving`: of a guest that moves here. It stays paused until `resume`. */
+  /** `arriving`: the boot of a guest that is migrating here. That guest stays paused until `resume`. */
   constructor(services: RunServices, machine: Machine, owner: string, arriving?: Boot) {
     const { engine, cpu, memoryMiB, diskBytes } = machine;
     this.#services = services;
@@ -82,12 +85,12 @@ export class Run {
     if (!arriving) this.started.then(({ login }) => this.#awaitLogin(login, machine.phase === 'creating')).catch(() => {});
   }
 
-  /** Like a power cut. */
+  /** Kills the guest, like a power cut. */
   kill(why: string): void {
     void this.disk.close(new Error(why));
   }
 
-  /** Writes what the guest has in its caches. Errors: GuestFailed, NotPossible. */
+  /** Flushes the guest's caches to its disk. Errors: GuestFailed, NotPossible. */
   async sync(): Promise<void> {
     const { login, vm } = this.running();
     // In a container, a plain `sync` would wait for all disks of the node.
@@ -102,13 +105,13 @@ export class Run {
     if (!parts || state === 'arriving') return this.kill('it was stopped before it ran');
     if (isHurried) await Promise.race([this.sync().catch(() => {}), pause(SYNC_MS_MAX, this.disk.ended)]);
     for (let waitedMs = 0; waitedMs < SHUTDOWN_MS_MAX && !this.disk.ended.aborted; waitedMs += PRESS_AGAIN_MS) {
-      await parts.guest.pressPowerButton().catch(() => {}); // it has just ended
+      await parts.guest.pressPowerButton().catch(() => {}); // the guest has just ended
       await pause(PRESS_AGAIN_MS, this.disk.ended);
     }
     this.kill(`it did not shut down within ${SHUTDOWN_MS_MAX / 1_000} s`);
   }
 
-  /** Lets a paused virtual machine go on, with its disk and the right time. */
+  /** Resumes a paused VM: acquires its disk and corrects its clock. */
   async resume(): Promise<void> {
     const { vm, login } = await this.started;
     await this.disk.acquire();
@@ -121,7 +124,7 @@ export class Run {
     if (this.state !== 'stopping') this.state = 'running';
   }
 
-  /** Applies the present rules. A guest must not go on with rules that have ended. */
+  /** Applies the current firewall rules. Kills the guest on failure, because it must not keep running with revoked rules. */
   async filter(): Promise<void> {
     this.#filtering = Promise.all([this.started, this.#filtering])
       .then(async ([{ network }]) => {
@@ -171,7 +174,7 @@ export class Run {
     return end;
   }
 
-  /** `isFirst`: then only a login counts, and what the first boot has written must be on the disk. */
+  /** Polls until a login works. On the first boot (`isFirst`), a rejected login does not count, and the boot's writes are synced to disk. */
   async #awaitLogin(login: Login, isFirst: boolean): Promise<void> {
     const { ended } = this.disk;
     while (this.state === 'starting' && !ended.aborted) {

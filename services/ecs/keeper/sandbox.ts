@@ -1,8 +1,8 @@
 /**
- * The namespaces in which one boot of a guest runs, with its helpers: processes, mounts and network. Without root, also a user namespace.
+ * The pid, mount and network namespaces in which one boot of a guest runs with its helpers. Without root, also a user namespace.
  *
- * Their first process waits at a pipe. When the keeper ends, however it ends, that process ends too, and the kernel kills the others and removes their mounts and
- * devices. So a guest never outlives the server of its disk. A shell around it then deletes what is left on the node.
+ * Their init process blocks on a pipe from the keeper. When the keeper exits, for any reason, init exits too, and the kernel kills the other
+ * processes and removes their mounts and devices. So a guest never outlives its disk server. A wrapper shell then cleans up the node.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,26 +21,26 @@ export const NAMESPACES = [
   ...['--net', '--ipc', '--mount', '--propagation=slave', '--pid', '--fork', '--kill-child', '--mount-proc'],
 ];
 
-/** The first process ignores SIGTERM and its like, as the first of every namespace does. */
+/** The wrapper shell. Init needs no trap: like every pid 1, it ignores SIGTERM and similar signals. */
 const GUARD = `trap '' TERM INT HUP PIPE; unshare ${NAMESPACES.join(' ')} sh -c 'echo; read -r _'
 rm -rf --one-file-system "$1"; find /sys/fs/cgroup/"$2" /sys/fs/cgroup/*/"$2" -depth -type d -delete 2>/dev/null`;
-/** Above the ids that systemd gives to containers. */
+/** Above the user ids that systemd gives to containers. */
 const FIRST_USER_ID = 0x7000_0000;
 
 export interface Program {
   readonly process: ChildProcessWithoutNullStreams;
-  /** Its exit code, or null after a signal. */
+  /** The exit code, or null after a signal. */
   readonly ended: Promise<number | null>;
-  /** An error with the last lines of its standard error. */
+  /** Builds an error from the last lines of stderr. */
   failure(what: string): EcsError;
 }
 
-/** Starts a program outside of the keeper's process group, which gets signals that are meant for the keeper, and without the keeper's variables. */
+/** Starts a program in its own process group, so that it gets no signals meant for the keeper, and without the keeper's environment. */
 export function startProgram([command, ...args]: readonly string[]): Program {
   const env = { PATH: TOOLS_PATH, LC_ALL: 'C', FEITIAN_LAUNCH_ID: process.env.FEITIAN_LAUNCH_ID };
   const child = spawn(command!, args, { env, cwd: '/', detached: true });
   let said = '';
-  child.stdin.on('error', () => {}); // it has ended
+  child.stdin.on('error', () => {}); // the program has exited
   child.stderr.on('data', (chunk) => (said = (said + chunk).slice(-2_000)));
   const ended = new Promise<number | null>((resolve) => {
     child.once('close', resolve).once('error', ({ message }) => {
@@ -67,9 +67,9 @@ export async function childOf(pid: number): Promise<number> {
 }
 
 export class Sandbox {
-  /** For its sockets and mounts. Their paths must be short. */
+  /** Holds the sandbox's sockets and mounts, whose paths must be short. */
   readonly directory: string;
-  /** Of the first process, as the node sees it. */
+  /** Pid of the init process, in the node's namespace. */
   readonly pid: number;
   readonly #guard: Program;
   readonly #closers: (() => unknown)[] = [];
@@ -90,7 +90,7 @@ export class Sandbox {
     return sandbox;
   }
 
-  /** Resolves when it is closed, or its first process was killed. */
+  /** Resolves when the sandbox is closed, or its init process is killed. */
   get ended(): Promise<unknown> {
     return this.#guard.ended;
   }
@@ -100,7 +100,7 @@ export class Sandbox {
     return basename(this.directory);
   }
 
-  /** With root: a user and group id that nothing else has, for programs that need no rights. */
+  /** With root: a unique user and group id for unprivileged programs. */
   get user(): number | undefined {
     return isRoot ? FIRST_USER_ID + this.pid : undefined;
   }
@@ -109,14 +109,17 @@ export class Sandbox {
     return join(this.directory, name);
   }
 
-  /** Gives `user` the rights of the group in `mode`. */
+  /** Makes `user` the group of `path`, and sets its mode. */
   async share(path: string, mode: number): Promise<void> {
     if (this.user === undefined) return;
     await chown(path, 0, this.user);
     await chmod(path, mode);
   }
 
-  /** The program is the child of the process that this returns. `beside`: another process in the sandbox, whose mounts and network it gets. */
+  /**
+   * Starts a program in the sandbox, as a child of the returned `nsenter` process. `targetPid`: the process whose mount and network namespaces it
+   * joins.
+   */
   start(command: readonly string[], beside = this.pid): Program {
     if (this.#isClosed) throw new EcsError('GuestFailed', 'the guest has ended');
     const user = isRoot ? [] : ['--user', '--preserve-credentials'];
@@ -131,7 +134,7 @@ export class Sandbox {
     if ((await program.ended) !== 0) throw program.failure('a command has failed');
   }
 
-  /** Listens at a unix socket for programs in the sandbox. @returns its server, which is closed with the sandbox */
+  /** Listens on a unix socket for programs in the sandbox. @returns the server, which is closed with the sandbox */
   async listen(name: string, onConnection: (socket: Socket) => void = () => {}): Promise<Server> {
     const server = createServer({ allowHalfOpen: true }, (socket) => {
       this.closing(() => socket.destroy());
@@ -148,7 +151,7 @@ export class Sandbox {
     else this.#closers.push(close);
   }
 
-  /** Kills all its processes. Resolves when they are gone. */
+  /** Kills all processes in the sandbox. Resolves when they have exited. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#guard.process.stdin.destroy();

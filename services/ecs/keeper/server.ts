@@ -1,4 +1,4 @@
-/** The process of a keeper. Dayu starts it. */
+/** Entry point of a keeper, the process that Dayu starts to run one guest. */
 import { createServer } from 'node:http';
 import { systemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -21,9 +21,9 @@ import { Keeper } from './keeper.ts';
 import { reportMetrics } from './report-metrics.ts';
 
 export interface KeeperStart extends Named {
-  /** The variables of Dayu. */
+  /** The environment variables set by Dayu. */
   env: NodeJS.ProcessEnv;
-  /** Writes a line of the console. It must not wait for the disk. */
+  /** Logs a console line. Must not block on the disk. */
   write(line: string): void;
   log: Logger;
 }
@@ -65,12 +65,12 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
       implementations: [keeperCalls(keeper, console)],
       async begin() {
         const kept = keeper.keep();
-        // First, so that the machine is not taken for lost while it shuts down.
+        // Runs first on shutdown, so that the guest is not considered lost while it shuts down.
         closing(() => {
           keeper.stop();
           return kept;
         });
-        // Dayu's agent asks here, and kills a keeper that hangs.
+        // Health endpoint: Dayu's agent kills a keeper that does not answer here.
         await listenAt(
           createServer((_request, response) => response.end()),
           `127.0.0.1:${env.PORT_KEEPER}`,

@@ -1,4 +1,4 @@
-/** A virtual machine: QEMU, without any rights. If the keeper is root, QEMU has a user of its own. */
+/** A VM: an unprivileged QEMU process. If the keeper is root, QEMU runs as its own user. */
 import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
@@ -20,7 +20,7 @@ export interface Vm extends Guest {
 export const QEMU_DIRECTORY = 'qemu';
 const TICKS_PER_SECOND = 100;
 
-/** Gives a user the two devices that QEMU needs, only inside of the sandbox. */
+/** Shell script that gives a user the two devices that QEMU needs, only inside the sandbox. */
 const OWN_DEVICES = `mkdir "$1"; mount -t tmpfs tmpfs "$1"
 for device in /dev/net/tun /dev/kvm; do
   [ -e $device ] || continue
@@ -89,7 +89,7 @@ export async function startVm({ machine, keys, boot, sandbox, show, serveDisk }:
   };
 }
 
-/** @returns the start of a command line */
+/** @returns a command prefix that drops all privileges */
 async function withoutRights(sandbox: Sandbox): Promise<string[]> {
   const { user } = sandbox;
   const drop = ['setpriv', '--no-new-privs', '--inh-caps=-all', '--bounding-set=-all'];
