@@ -2,7 +2,7 @@ import type { FuxiCode } from '../contract.ts';
 
 /**
  * How a failed attempt affects its instance. A *counted* failure is probably caused by the program or its input, and uses up one of `maxAttempts`.
- * Other failures are caused by the cluster. They have a much higher limit, so that a series of machine failures does not fail a job.
+ * Other failures are caused by the cluster. They have a much higher limit, so that a series of node failures does not fail a job.
  */
 export type FailureKind =
   | 'fatal' // no attempt can succeed; the task fails
@@ -29,11 +29,14 @@ const KINDS: Record<FuxiCode, FailureKind> = {
 
 export const ATTEMPTS_DEFAULT = 4;
 
-/** Whether a program has ended by itself and said why. If it says the same twice, it has a bug. A signal or a bare exit code can have many causes. */
+/**
+ * Whether the program exited with an error message. The same message twice indicates a bug, whereas a signal or a bare exit code can have many
+ * causes.
+ */
 export const isExplained = (code: FuxiCode, message: string): boolean =>
   code === 'ProgramFailed' && !/^(killed by|exit code \d+$)/.test(message);
 
-/** Without what differs in each attempt: the directories of its container, and addresses in memory. */
+/** Normalizes an error message by removing what differs between attempts: container directories and memory addresses. */
 export const gistOf = (message: string): string => message.replace(/\/[^\s"']*\/|\b0x[0-9a-f]{6,}/g, '/');
 
 export const UNCOUNTED_MAX = 20;

@@ -1,6 +1,6 @@
 /**
- * File names are bytes, and paths in plans are text. Nearly all names are UTF-8. In any other name, each byte above 0x7f becomes half of a surrogate pair,
- * U+DC00 + byte, which no UTF-8 text contains. JSON keeps it, so the name can be given back to the system unchanged.
+ * Converts between file names (bytes) and the paths in plans (strings), like Python's `surrogateescape`. In a name that is not UTF-8, each byte above
+ * 0x7f becomes the lone surrogate U+DC00 + byte. JSON preserves it, so the name round-trips unchanged.
  */
 const HALF = 0xdc00;
 const HALVES = /([\udc80-\udcff])/u;

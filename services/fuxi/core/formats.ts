@@ -1,8 +1,8 @@
 import type { InputFormat } from '../contract.ts';
 
 /**
- * How files of each format are read. `text` is decompressed, and has no byte-order mark. `cut` says where a file can be cut: of a CSV file that is unknown,
- * because a value in quotes can have line ends.
+ * How each input format is read. `text`: the file is decompressed and its byte-order mark removed. `cut`: where a file can be split. CSV can't be
+ * split, because a quoted value may contain line breaks.
  */
 const FORMATS: Record<InputFormat['kind'], { text: boolean; cut: 'lines' | 'records' | 'never' }> = {
   lines: { text: true, cut: 'lines' },

@@ -1,9 +1,9 @@
 /**
- * Values that SQL and the functions of users exchange. They are JSON. What JSON or JavaScript would change is text there: long integers, decimals, dates and `NaN`.
- * Results come from programs that anybody may have written, so each is checked.
+ * Converts the values that SQL and user-defined functions exchange as JSON. Values that JSON or JavaScript would alter are sent as strings: 64-bit
+ * integers, decimals, dates and `NaN`. Results come from untrusted programs, so each is validated.
  */
 
-/** How a value looks to a program. */
+/** The type of a value as a user's program sees it. */
 export type ValueKind = 'text' | 'boolean' | 'integer' | 'bigint' | 'double' | 'decimal' | 'date' | 'timestamp';
 
 const KINDS: readonly (readonly [RegExp, ValueKind])[] = [
@@ -17,17 +17,17 @@ const KINDS: readonly (readonly [RegExp, ValueKind])[] = [
   [/^TIMESTAMP$/, 'timestamp'],
 ];
 
-/** @param type of DuckDB @returns undefined for types that functions can't have */
+/** Maps a DuckDB type name to its kind, or to undefined if functions don't support the type. */
 export const valueKind = (type: string): ValueKind | undefined => KINDS.find(([pattern]) => pattern.test(type))?.[1];
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const DAY_MS = 86_400_000;
 
-/** DuckDB would replace half a character. */
+/** Rejects strings with a lone surrogate, which DuckDB would silently replace. */
 export const readText = (value: unknown): string | undefined =>
   typeof value === 'string' && !LONE_SURROGATE.test(value) ? value : undefined;
 
-/** @param value its digits */
+/** Parses a decimal string. Returns undefined unless it fits a signed integer of `bits` bits. */
 export function readInteger(value: unknown, bits: number): bigint | undefined {
   if (typeof value !== 'string' || !/^-?\d+$/.test(value)) return undefined;
   const number = BigInt(value);
@@ -42,7 +42,7 @@ export function readDouble(value: unknown): number | undefined {
 export const writeDouble = (value: number): number | string =>
   Number.isFinite(value) && !Object.is(value, -0) ? value : Object.is(value, -0) ? '-0' : String(value);
 
-/** @returns the number without its point. Undefined if it has more digits than the type */
+/** Parses a decimal into its unscaled integer. Returns undefined if it exceeds the type's precision or scale. */
 export function readDecimal(value: unknown, width: number, scale: number): bigint | undefined {
   const [, sign, whole, fraction = ''] = (typeof value === 'string' && /^(-?)(\d+)(?:\.(\d*?)0*)?$/.exec(value)) || [];
   if (whole === undefined || fraction.length > scale) return undefined;
@@ -55,7 +55,7 @@ export function readDecimal(value: unknown, width: number, scale: number): bigin
 export function readDate(value: unknown): number | undefined {
   if (typeof value !== 'string' || !/^\d{4}-\d\d-\d\d$/.test(value)) return undefined;
   const ms = Date.parse(`${value}T00:00Z`);
-  // February 30 would become a day in March.
+  // `Date.parse` rolls 30 February over into March, so check the round trip.
   return !Number.isNaN(ms) && new Date(ms).toISOString().startsWith(value) ? ms / DAY_MS : undefined;
 }
 

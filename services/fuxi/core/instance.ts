@@ -14,9 +14,9 @@ export interface Instance {
   /** Failures that use up `maxAttempts`, and all others. */
   counted: number;
   uncounted: number;
-  /** What its program said when it last failed. */
+  /** Error message of the program's last failure. */
   lastFailure?: string;
-  /** Nodes that it avoids, each with the time when that ends. */
+  /** Nodes that this instance avoids, each with the time at which that ends. */
   avoidUntilMs: Map<string, number>;
   notBeforeMs: number;
   winner?: number;

@@ -1,6 +1,6 @@
 /**
- * The date of a job: the local time for which it runs, such as `2026-03-29T02:15`. It comes from the schedule and not from the clock, and is written into the document
- * when the job starts. So a retry has the same date.
+ * The date of a job is the local time that it runs for, such as `2026-03-29T02:15`. It comes from the schedule, not from the clock, and is written
+ * into the document when the job starts, so that a retry has the same date.
  */
 import { offsetOf } from '../../base/clock-changes.ts';
 import { dateOf, localMsOf, timetableOf } from '../../base/timetable.ts';
@@ -11,7 +11,7 @@ export { dateOf, localMsOf };
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 
-/** Only a document with one of these has a date and placeholders. In any other, `{date}` is plain text. */
+/** Only a document with one of these fields has a date and placeholders. In any other, `{date}` is plain text. */
 const FIELDS = ['after', 'date', 'due', 'parameters', 'schedule', 'timezone'];
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -19,16 +19,16 @@ export type Fields = Readonly<Record<string, unknown>>;
 export const isDated = (document: unknown): document is Fields =>
   typeof document === 'object' && document !== null && FIELDS.some((field) => Object.hasOwn(document, field));
 
-/** The local time at an instant. @param timezone as a document has it; UTC if it is no time zone */
+/** The local time at `atMs`. `timezone` is the document's unvalidated field; an invalid one counts as UTC. */
 export const localTime = (timezone: unknown, atMs: number): string => timetableOf({ timezone }).dateAt(atMs);
 
-/** Gives a document that needs a date the one of this moment, unless it has one. */
+/** Sets the date from `atMs`, if the document uses dates and has none yet. */
 export function withDate(document: unknown, atMs: number): unknown {
   if (!isDated(document) || document.date !== undefined) return document;
   return { ...document, date: timetableOf(document).dateAt(atMs) };
 }
 
-/** When a job must be done. @param due a time such as `3h`, or the next `06:00` @param fromMs when it was to start */
+/** Computes a job's deadline. `due` is a duration such as `3h`, or a time of day such as `06:00`. `fromMs` is the scheduled start. */
 export function dueMsOf(due: string, timezone: string, fromMs: number): number {
   const waitMs = parseMs(due);
   if (waitMs !== undefined) return fromMs + waitMs;
@@ -36,7 +36,7 @@ export function dueMsOf(due: string, timezone: string, fromMs: number): number {
   const fromLocalMs = fromMs + offsetAt(fromMs);
   const todayMs = localMsOf(`${dateOf(fromLocalMs).slice(0, 10)}T${due}`);
   const localMs = todayMs > fromLocalMs ? todayMs : todayMs + DAY_MS;
-  // The clocks can change in between.
+  // The UTC offset may change between the start and the deadline.
   return localMs - offsetAt(localMs - offsetAt(fromMs - (fromMs % MINUTE_MS)));
 }
 

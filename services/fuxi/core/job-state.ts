@@ -31,25 +31,25 @@ export class JobState {
   paused = false;
   priority: number;
   plan: JobPlan | undefined;
-  /** The runs that it has waited for. */
+  /** The earlier runs that the job waited for. */
   cameAfter: EarlierRun[] = [];
-  /** What people should know about the way in which it was started. */
+  /** Notes for the user about how the job was started. */
   startNotes: string[] = [];
   readonly decisions: Decision[] = [];
   readonly busy = new BusyTime();
   #notes: string[] = [];
   readonly #pausedTasks = new Set<string>();
-  /** As its document has it. */
+  /** The job as its document defines it. */
   readonly #written: Job;
-  /** With the stages of its queries, once it is planned. */
+  /** The job with its SQL tasks expanded into stages, once it is planned. */
   #job: Job;
   readonly #startedAtMs: number;
-  /** When it began to plan. */
+  /** When planning began. */
   #begunAtMs: number;
   /** The latest progress of each TaskMaster, by task and shard. */
   readonly #reports = new Map<string, Map<number, TaskProgress>>();
   readonly #winners = new Map<string, Winners>();
-  /** How many times some outputs of a task were produced again, and the latest such time for each instance, by task. */
+  /** By task: the number of repairs of lost outputs (`last`), and the repair that last reproduced each instance (`madeIn`). */
   readonly #generations = new Map<string, { last: number; madeIn: Map<number, number> }>();
   #plannedAtMs: number | undefined;
   #publishingAtMs: number | undefined;
@@ -110,7 +110,7 @@ export class JobState {
     if ([...this.#job.order].every((name) => this.#winners.has(name))) this.#publishingAtMs = nowMs;
   }
 
-  /** Takes over what a failed run of the same job has finished. `from`: that run. */
+  /** Takes over the finished tasks of `from`, a failed run of the same job. */
   retries(from: string, done: FinishedTasks['done'], nowMs: number): void {
     const names = Object.keys(done);
     for (const [task, { winners, progress }] of Object.entries(done)) {
@@ -128,9 +128,9 @@ export class JobState {
     return this.#winners.has(task);
   }
 
-  /** What a retry can take over if this run fails. */
+  /** The finished tasks that a retry can take over if this run fails. */
   done(): FinishedTasks['done'] {
-    // A retry cuts a query anew, so its stages can be others.
+    // Stages are excluded, because a retry plans the query again and may get different ones.
     const written = [...this.#winners].filter(([task]) => this.#written.order.includes(task));
     return Object.fromEntries(written.map(([task, winners]) => [task, { winners, progress: this.#taskProgress(task) }]));
   }
@@ -147,7 +147,7 @@ export class JobState {
       for (const [shard, report] of reports) reports.set(shard, { ...report, running: 0, containers: 0 });
   }
 
-  /** @param task pauses or resumes only this one */
+  /** @param task if given, only this task is paused or resumed */
   pause(paused: boolean, task?: string): void {
     if (task === undefined) this.paused = paused;
     else if (paused) this.#pausedTasks.add(task);
@@ -322,7 +322,7 @@ export class JobState {
   }
 }
 
-/** Shards with this number or above run instances again whose outputs were lost. */
+/** Shards numbered from here up rerun instances whose outputs were lost. */
 export const RERUN_SHARD = 10_000;
 
 const SQL_SHOWN_MAX = 100;

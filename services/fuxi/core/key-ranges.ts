@@ -1,6 +1,6 @@
 /**
- * Divides all keys into ranges with about the same number of bytes, one for each reader of a range shuffle. Range n has the keys from bound n - 1 up to, but
- * without, bound n. A key that fills more than a range is not divided; the ranges beside it are then smaller, or empty.
+ * Divides the key space into ranges of about equal bytes, one per reader of a range shuffle. Range n is [bound n - 1, bound n). A key with more data
+ * than one range is not divided; the neighbouring ranges are then smaller, or empty.
  */
 import { compareKeys, type SampledRun } from './sampled-file.ts';
 
@@ -16,7 +16,7 @@ export function chooseBounds(runs: readonly SampledRun[], ranges: number): Uint8
   const bounds: Uint8Array[] = [];
   let before = 0;
   for (const { key, bytes } of parts) {
-    // A key goes to the range in which its middle lies.
+    // A key is assigned to the range that contains the midpoint of its bytes.
     while (bounds.length < ranges - 1 && before + bytes / 2 >= ((bounds.length + 1) * total) / ranges) bounds.push(key);
     before += bytes;
   }

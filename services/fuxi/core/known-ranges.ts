@@ -1,20 +1,20 @@
-/** What a catalogue knows of a file before anything of it is fetched: the smallest and the largest value of its columns, as DuckDB writes them. */
+/** File pruning with the minimum and maximum of each column, which a catalogue stores as strings in DuckDB's format. */
 import { DAY_MICROS, microsOf } from '../../base/sql-time.ts';
 import type { TableReads } from './needed-parts.ts';
 import type { ValueType } from './parquet-schema.ts';
 import { canPass } from './value-range.ts';
 
-/** By the names of the columns in the file. */
+/** Value ranges of a file, by the column's name in the file. */
 export type KnownRanges = ReadonlyMap<string, KnownRange>;
 
 export interface KnownRange {
-  /** Of DuckDB, such as `DECIMAL(10,2)`. */
+  /** DuckDB's type name, such as `DECIMAL(10,2)`. */
   type: string;
   min: string;
   max: string;
 }
 
-/** Whether a file can have rows that a query needs. */
+/** Whether a file may contain rows that pass the query's filters. */
 export const canHaveRows = (known: KnownRanges, { filters }: TableReads): boolean =>
   filters.some((byColumn) =>
     [...byColumn].every(([name, filter]) => {
@@ -38,14 +38,14 @@ const SIMPLE: Readonly<Record<string, Pick<ValueType, 'type' | 'storedAs'>>> = {
   VARCHAR: { type: 'VARCHAR', storedAs: 'bytes' },
 };
 
-/** @returns undefined if its values can't be compared */
+/** Maps a DuckDB type to its Parquet representation, or to undefined if its values can't be compared. */
 function storedType(type: string): ValueType | undefined {
   const [, scale] = /^DECIMAL\(\d+,(\d+)\)$/.exec(type) ?? [];
   const known = scale === undefined ? SIMPLE[type] : ({ type: 'DECIMAL', storedAs: 'int64' } as const);
   return known && { ...known, scale: Number(scale ?? 0), factor: 1 };
 }
 
-/** The bytes that a Parquet file would have. @returns undefined if they are not certain */
+/** Encodes a value as Parquet statistics would store it. Returns undefined if that can't be done exactly. */
 function storedText(text: string, { type, scale }: ValueType): Buffer | undefined {
   if (type === 'VARCHAR') return Buffer.from(text);
   const bytes = Buffer.alloc(8);
@@ -59,13 +59,13 @@ function storedText(text: string, { type, scale }: ValueType): Buffer | undefine
   return bytes;
 }
 
-/** A decimal without its point. */
+/** Parses a decimal into its unscaled integer. */
 function wholeNumber(text: string, scale: number): bigint | undefined {
   const [, whole, decimals = ''] = /^(-?\d+)(?:\.(\d+))?$/.exec(text) ?? [];
   return whole !== undefined && decimals.length === scale ? BigInt(whole + decimals) : undefined;
 }
 
-/** Days, or microseconds. */
+/** Days since 1970 for a DATE, and otherwise microseconds. */
 function timeOf(text: string, type: string): bigint | undefined {
   const micros = microsOf(text);
   return micros !== undefined && type === 'DATE' ? micros / DAY_MICROS : micros;

@@ -1,5 +1,5 @@
-/** A part of a task's list of splits. */
+/** Extra field of a task's `SplitsFile` that reports skipped hidden files. */
 export interface LeftOut {
-  /** A sentence for each pattern that also matches hidden files. */
+  /** One note for the user per pattern that also matches hidden files. */
   leftOut?: string[];
 }

@@ -13,8 +13,8 @@ const returned: Uint8Array[] = [];
 const RETURNED_MAX = 4;
 
 /**
- * The same for large buffers that each attempt needs, with old content. Give it back when nothing refers to it any more. If it were allocated again each time, V8
- * would look for garbage each time, which took half of the time of a small attempt.
+ * Takes a large buffer from a pool, with stale contents. Return it with `giveBack` when nothing refers to it any more. Allocating one per attempt
+ * triggers a garbage collection each time, which takes half of the time of a small attempt.
  */
 export function borrow(bytes: number): Uint8Array {
   const i = returned.findIndex((buffer) => buffer.length === bytes);
@@ -26,7 +26,7 @@ export function giveBack(buffer: Uint8Array): void {
   if (returned.length > RETURNED_MAX) returned.shift();
 }
 
-/** A larger copy. The size doubles, but not beyond `bytesMax` unless `needed` is more. */
+/** Returns a larger copy. The size doubles, but not beyond `bytesMax` unless `needed` is more. */
 export function grown(bytes: Uint8Array, needed: number, bytesMax: number): Uint8Array {
   return copied(allocate(Math.max(needed, Math.min(bytes.length * 2, bytesMax))), bytes);
 }

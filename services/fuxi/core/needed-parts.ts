@@ -1,22 +1,22 @@
-/** Compares what a query reads of a table with what a part of a Parquet file has. */
+/** Projection and predicate pushdown: decides which columns and row groups of a Parquet file a query needs. */
 import type { ParquetFooter, RowGroup } from './parquet-footer.ts';
 import { canPass, type Filter } from './value-range.ts';
 
-/** What a query reads of a table. */
+/** The columns, filters and row limit that a query applies to one table. */
 export interface TableReads {
   /** @default all */
   columns?: ReadonlySet<string>;
-  /** For each time that the query reads the table: what rows must pass, by column. A row that passes in none of them is not needed. */
+  /** The filters of each scan of the table, by column. A row is needed only if it passes all filters of at least one scan. */
   filters: ReadonlyMap<string, Filter>[];
-  /** For each of these times: the partitions that it needs. @default all */
+  /** The partitions that each scan needs, in the order of `filters`. @default all */
   partitions?: ReadonlySet<number>[];
-  /** So many rows are enough, whichever they are. */
+  /** Row limit: any `rowsMax` rows are enough for the query. */
   rowsMax: number;
 }
 
 type Columns = ParquetFooter['columns'];
 
-/** The same with the names that the columns have in files. */
+/** Translates the table's column names in `TableReads` to the names that the files use. */
 export function inFiles({ columns, filters, ...others }: TableReads, all: readonly { name: string; key?: string }[]): TableReads {
   const keys = new Map(all.map(({ name, key = name }) => [name, key]));
   const keyOf = (name: string): string => keys.get(name) ?? name;
@@ -27,7 +27,7 @@ export function inFiles({ columns, filters, ...others }: TableReads, all: readon
   };
 }
 
-/** What is read in one partition: nothing, if there are no filters left. */
+/** Keeps only the scans that read this partition. If no filters remain, the partition is not needed. */
 export const inPartition = (reads: TableReads, partition = 0): TableReads => ({
   ...reads,
   filters: reads.filters.filter((_, i) => reads.partitions?.[i]?.has(partition) ?? true),
@@ -37,13 +37,13 @@ export function hasNeededRows(group: RowGroup, columns: Columns, { filters }: Ta
   return filters.some((byColumn) =>
     [...byColumn].every(([name, filter]) => {
       const places = placesOf(columns, name);
-      // A file without the column has nulls there, which few filters expect.
+      // In a file without the column its values are null, which the filters can't judge, so keep the group.
       return places.length !== 1 || canPass(filter, group.chunks[places[0]!]!, columns[places[0]!]!.values);
     }),
   );
 }
 
-/** @returns the places of the columns in the file */
+/** Returns the indexes of the file's columns that the query needs. */
 export function neededPlaces(columns: Columns, { columns: needed }: TableReads): number[] {
   if (!needed || hasTwins(columns)) return columns.map((_, i) => i);
   return [...needed].flatMap((name) => placesOf(columns, name));
@@ -52,7 +52,7 @@ export function neededPlaces(columns: Columns, { columns: needed }: TableReads):
 const placesOf = (columns: Columns, wanted: string): number[] =>
   columns.flatMap(({ name }, i) => (name.toLowerCase() === wanted.toLowerCase() ? [i] : []));
 
-/** DuckDB renames columns whose names differ only in capitals. */
+/** Whether two column names differ only in case. DuckDB renames such columns. */
 export function hasTwins(columns: Columns): boolean {
   const names = new Set(columns.map(({ name }) => name));
   return new Set([...names].map((name) => name.toLowerCase())).size < names.size;

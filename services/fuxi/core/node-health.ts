@@ -1,12 +1,10 @@
-/**
- * Judges whether a node should get new work. Running attempts continue on a bad node. After a minute it is tried again.
- */
+/** Decides whether a node should get new work. Running attempts continue on an unhealthy node, which is tried again after a minute. */
 
-/** How many attempts in a row, of several jobs, must have failed. One job that fails everywhere has a mistake of its own. */
+/** Consecutive failed attempts that mark a node as unhealthy. They must span several jobs, since a single job may just be broken. */
 const FAILURES_MIN = 10;
 const FAILING_JOBS_MIN = 3;
 const REST_MS = 60_000;
-/** Small writes normally take some milliseconds, and some hundred on a busy disk. */
+/** Small writes normally take a few milliseconds, and a few hundred on a busy disk. */
 const SLOW_WRITE_MS = 5_000;
 const SLOW_WRITES_MIN = 3;
 /** Packages, logs and spills need space. */
@@ -18,7 +16,7 @@ export class NodeHealth {
   #slowWrites: number[] = [];
   #freeBytes = Number.POSITIVE_INFINITY;
 
-  /** An attempt ended that was not killed. */
+  /** Records the outcome of an attempt that was not killed. */
   ended(job: string, isOk: boolean, nowMs: number): void {
     if (isOk) this.#failures = [];
     else this.#failures = [...this.#failures, job].slice(-FAILURES_MIN);
@@ -27,18 +25,18 @@ export class NodeHealth {
     this.#failures = [];
   }
 
-  /** A small test write took so long; infinite if it failed. */
+  /** Records the duration of a small probe write; Infinity if it failed. */
   wrote(ms: number, freeBytes: number): void {
     this.#slowWrites = ms >= SLOW_WRITE_MS ? [...this.#slowWrites, ms].slice(-SLOW_WRITES_MIN) : [];
     this.#freeBytes = freeBytes;
   }
 
-  /** Whether it has a problem that free space does not end. */
+  /** Whether the node has a problem other than low disk space. */
   isSick(nowMs: number): boolean {
     return nowMs < this.#restsUntilMs || this.#slowWrites.length >= SLOW_WRITES_MIN;
   }
 
-  /** Why the node gets no new work, for people. */
+  /** Explains to operators why the node gets no new work; undefined if it is healthy. */
   problem(nowMs: number): string | undefined {
     if (nowMs < this.#restsUntilMs) return `the last ${FAILURES_MIN} attempts on it failed, of at least ${FAILING_JOBS_MIN} jobs`;
     if (this.#freeBytes < FREE_BYTES_MIN) return `its disk has only ${Math.floor(this.#freeBytes / 2 ** 20)} MiB free`;

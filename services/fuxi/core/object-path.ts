@@ -1,4 +1,4 @@
-/** Objects as files of jobs: `oss://<bucket>/<key>`. Nothing in a key is escaped. */
+/** Paths of OSS objects in jobs: `oss://<bucket>/<key>`. The key is not escaped. */
 const SCHEME = 'oss://';
 
 export const isObject = (path: string): boolean => path.startsWith(SCHEME);

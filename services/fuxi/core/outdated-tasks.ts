@@ -1,9 +1,9 @@
-/** Decides which finished tasks of a failed run a retry must not reuse, because a run from the start could give them another result. */
+/** Decides which finished tasks of a failed run a retry must not reuse, because a fresh run could give a different result. */
 import type { Job, Task } from './document.ts';
 import type { Fingerprints, FinishedTasks } from './planned-job.ts';
 
 /**
- * @param present the fingerprints of each finished task, as its inputs are now
+ * @param present the current input fingerprints of each finished task
  * @returns the reason for each outdated task, by name
  */
 export function outdatedTasks(job: Job, { planned, done }: FinishedTasks, present: ReadonlyMap<string, Fingerprints>): Map<string, string> {

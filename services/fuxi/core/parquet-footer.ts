@@ -1,20 +1,20 @@
-/** What a Parquet file says of itself at its end: its columns, and where each row group has their values. */
+/** Parses the footer of a Parquet file: its columns, and the byte range of each column in each row group. */
 import { PARQUET_MARK, TAIL_BYTES } from './parquet.ts';
 import { columnsOf, type ParquetColumn } from './parquet-schema.ts';
 import { type Place, ThriftReader } from './thrift-reader.ts';
 
-/** Numbers of the fields that matter here. */
+/** Thrift field ids from parquet.thrift, for the fields that are read here. */
 const FILE = { schema: 2, rows: 3, groups: 4, encryption: 8 };
 const GROUP = { chunks: 1, rows: 3 };
 const CHUNK = { facts: 3 };
 const FACTS = { bytes: 7, data: 9, dictionary: 11, statistics: 12, bloomFilter: 14 };
 const STATISTICS = { max: 5, min: 6 };
 const ENCRYPTED_MARK = 'PARE';
-/** A dictionary can't begin before this. Some writers have zero where there is none. */
+/** The lowest valid dictionary offset. Some writers store zero if there is no dictionary. */
 const DICTIONARY_START_MIN = PARQUET_MARK.length;
 
 export interface ParquetFooter {
-  /** All places that are not in the file are places in it. */
+  /** The Thrift-encoded FileMetaData. The spans in the other fields are offsets into this buffer. */
   description: Buffer;
   columns: ParquetColumn[];
   schema: Place;
@@ -31,16 +31,16 @@ export interface RowGroup {
 
 /** The values of one column in a row group. */
 export interface ColumnChunk {
-  /** In the file. */
+  /** Byte range of the chunk in the file. */
   start: number;
   end: number;
   min?: Buffer;
   max?: Buffer;
-  /** The number that says where its Bloom filter is. */
+  /** Span of the field `bloom_filter_offset` in the metadata. */
   bloomFilter?: Place;
 }
 
-/** @param end from the beginning of the description to the end of the file. Errors: RangeError, if it can't be read. */
+/** @param end the tail of the file, including the whole footer. Throws RangeError if it can't be parsed. */
 export function readFooter(end: Buffer): ParquetFooter {
   const mark = end.subarray(-PARQUET_MARK.length);
   if (String(mark) === ENCRYPTED_MARK) throw new RangeError('it is encrypted');

@@ -1,31 +1,31 @@
 /** The columns of a Parquet file, and how their values are stored in its statistics. */
 import { type Place, ThriftReader } from './thrift-reader.ts';
 
-/** Lists and objects are several columns in the file. */
+/** A leaf column. A list or struct column of the table consists of several leaf columns in the file. */
 export interface ParquetColumn {
-  /** Of the column in the table. */
+  /** Name of the top-level column in the table. */
   name: string;
   /** Absent if the values can't be compared. */
   values?: ValueType;
 }
 
 export interface ValueType {
-  /** DuckDB's name of the type. All whole numbers with a sign are BIGINT. */
+  /** DuckDB's name of the type. All signed integers are BIGINT. */
   type: 'BIGINT' | 'DATE' | 'DECIMAL' | 'DOUBLE' | 'TIMESTAMP' | 'TIMESTAMP WITH TIME ZONE' | 'VARCHAR';
   storedAs: 'int32' | 'int64' | 'double' | 'bytes';
-  /** Digits behind the point of a decimal. */
+  /** Number of digits after the decimal point. */
   scale: number;
-  /** How many of DuckDB's units one stored unit is. */
+  /** Multiplier that converts a stored value to DuckDB's unit. */
   factor: number;
 }
 
-/** Numbers of the fields, as the format defines them. */
+/** Thrift field ids of SchemaElement. `stored` is the physical type, and `meaning` is `converted_type`. */
 const ELEMENT = { stored: 1, repetition: 3, name: 4, children: 5, meaning: 6, scale: 7, logical: 10 };
 const LOGICAL_TIMESTAMP = 8;
 const TIMESTAMP = { isUtc: 1, unit: 2 };
 const STORED = { 1: 'int32', 2: 'int64', 5: 'double', 6: 'bytes', 7: 'bytes' } as const;
 const REPEATED = 2;
-/** By the number in `meaning`. */
+/** DuckDB types by Parquet's ConvertedType. */
 const MEANINGS: Readonly<Record<number, ValueType['type']>> = {
   0: 'VARCHAR',
   4: 'VARCHAR',
@@ -49,7 +49,7 @@ interface Element {
   values?: ValueType;
 }
 
-/** @param elements the tree of columns: each one before its children, and the root first */
+/** Lists the leaf columns. `elements` is the schema tree in depth-first order, starting with the root. */
 export function columnsOf(description: Buffer, elements: readonly Place[]): ParquetColumn[] {
   const columns: ParquetColumn[] = [];
   let at = 1;
@@ -80,7 +80,7 @@ function readElement(description: Buffer, { start }: Place): Element {
   return { name, children, values: { type, storedAs, scale, factor: timestamp?.factor ?? (meaning === MEANS_MILLIS ? 1000 : 1) } };
 }
 
-/** @returns undefined if it is no timestamp */
+/** Reads a LogicalType. Returns undefined unless it is a timestamp. */
 function readTimestamp(reader: ThriftReader): Pick<ValueType, 'type' | 'factor'> | undefined {
   let timestamp: Pick<ValueType, 'type' | 'factor'> | undefined;
   for (const { id } of reader.fields()) {

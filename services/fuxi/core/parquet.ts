@@ -1,6 +1,6 @@
 /**
- * The frame of a Parquet file whose columns are plain text: what comes before each page, and the footer. Such a file hands any text to DuckDB, with tabs, quotes
- * and line ends, at the cost of a copy. The format's structures are encoded in Thrift's compact protocol.
+ * Writes the page headers and the footer of a Parquet file with plain string columns. Such a file passes any text to DuckDB, including tabs, quotes
+ * and line breaks, at the cost of one copy. The structures are encoded in Thrift's compact protocol.
  */
 
 /** One value in its Thrift encoding. */
@@ -19,10 +19,10 @@ function list(items: Encoded[]): Encoded {
 
 const listHead = (type: number, size: number): number[] => (size < 15 ? [(size << 4) | type] : [0xf0 | type, ...varint(size)]);
 
-/** Comes before the structures in a list. */
+/** Header of a Thrift list of `size` structs. */
 export const structsHead = (size: number): number[] => listHead(STRUCT, size);
 
-/** Fields by their number. JavaScript lists such keys in ascending order, as the encoding needs them. */
+/** Encodes a struct from its fields by id. JavaScript iterates integer keys in ascending order, as the encoding requires. */
 function struct(fields: Record<number, Encoded>): Encoded {
   let last = 0;
   const bytes = Object.entries(fields).flatMap(([key, { type, bytes }]) => {
@@ -51,7 +51,7 @@ const UNCOMPRESSED = 0;
 
 export const PARQUET_MARK = Buffer.from('PAR1');
 
-/** Comes before a page of `rows` values, each with its length as 32 bits, little-endian. */
+/** Header of a data page with `rows` values, each prefixed by its 32-bit little-endian length. */
 export function pageHeader(rows: number, bytes: number): Uint8Array {
   const values = struct({ 1: int(rows), 2: int(PLAIN), 3: int(RLE), 4: int(RLE) });
   return Buffer.from(struct({ 1: int(0), 2: int(bytes), 3: int(bytes), 5: values }).bytes);
@@ -84,7 +84,7 @@ export function parquetFooter(columns: readonly string[], groups: readonly RowGr
   return withTail([Buffer.from(struct({ 1: int(1), 2: list(schema), 3: long(rows), 4: list(rowGroups) }).bytes)]);
 }
 
-/** Comes after the description of a file: its length, and the mark. */
+/** Size of the trailer after the metadata: the metadata's length and the magic bytes. */
 export const TAIL_BYTES = 8;
 
 export function withTail(description: readonly Uint8Array[]): Uint8Array {

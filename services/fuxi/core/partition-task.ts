@@ -1,11 +1,11 @@
 /**
- * Output in partitions needs a shuffle, since each instance of a task has records of all keys. So it gets a task of its own, `<task>.partitions`, whose instances
- * each write the file of one partition. No task of a document can have a name with a point.
+ * Partitioned output needs a shuffle, since each instance of a task may emit any key. So a task `<task>.partitions` is added, whose instances each
+ * write the file of one partition. The name can't collide, because task names in a document can't contain a dot.
  */
 import { outputsOf } from '../contract.ts';
 import type { OneDestination, Task } from './document.ts';
 
-/** The task, and the one that writes its partitions, if it has any. */
+/** Returns the task, followed by the task that writes its partitions if it has any. */
 export function splitPartitions(task: Task): Task[] {
   const outputs = outputsOf<OneDestination>(task.output);
   const [files, ...others] = outputs;

@@ -1,13 +1,13 @@
 /**
- * Puts the date and the parameters of a job into its paths, commands and queries: `{date}`, `{date-1d:yyyy/MM/dd}`, `{hour}` and `{region}`. Other text in braces
- * stays, such as `{a,b}` in a pattern and `${HOME}` in a shell. `{{name}}` gives `{name}`.
+ * Substitutes a job's date and parameters into its paths, commands and queries: `{date}`, `{date-1d:yyyy/MM/dd}`, `{hour}` and `{region}`. Other text
+ * in braces is kept, such as `{a,b}` in a glob and `${HOME}` in a shell. `{{name}}` gives `{name}`.
  */
 import type { Problem } from '../../base/problems.ts';
 import { dateOf, localMsOf, type Timetable } from '../../base/timetable.ts';
 
 const PLACEHOLDER = /\{(\{[A-Za-z_][^{}\s]*\})\}|(?<!\$)\{([A-Za-z_]\w*)([+-]\d+[A-Za-z]*)?(?::([^{}\s][^{}]*))?\}/g;
 const FORMATS: Readonly<Record<string, string>> = { date: 'yyyy-MM-dd', hour: 'HH' };
-/** Where each stands in `2026-01-31T02:15`. */
+/** Position of each format token in a date such as `2026-01-31T02:15`. */
 const PARTS: Readonly<Record<string, [from: number, to: number]>> = {
   yyyy: [0, 4],
   yy: [2, 4],
@@ -18,7 +18,7 @@ const PARTS: Readonly<Record<string, [from: number, to: number]>> = {
 };
 const PART = /yyyy|yy|MM|dd|HH|mm/g;
 const UNIT_MS: Readonly<Record<string, number>> = { d: 86_400_000, w: 604_800_000 };
-/** What means nothing to a shell, to SQL in quotes, or to a pattern of paths. Two points could leave a directory, and two dashes begin a comment. */
+/** Values that are safe in a shell, in an SQL string and in a glob. `..` could escape a directory, and `--` starts an SQL comment. */
 const PLAIN = /^(?!.*(\.\.|--))[\p{L}\p{N}_.,:/=@+-]+$/u;
 
 export interface Values {
@@ -29,7 +29,7 @@ export interface Values {
 
 class Mistake extends Error {}
 
-/** @returns the document with its values. It need not be valid otherwise */
+/** Returns a copy of the document with its placeholders filled in. The document need not be otherwise valid. */
 export function fillDocument(document: object, values: Values): { filled: object; problems: Problem[] } {
   const problems: Problem[] = Object.entries(values.parameters).flatMap(([name, value]) =>
     value === null ? [{ path: `parameters.${name}`, message: `has no value; give it one, such as with --set ${name}=…` }] : [],
@@ -53,14 +53,14 @@ export function fillDocument(document: object, values: Values): { filled: object
 
 const FILLED = /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
 
-/** Without quotes, 2026-03-01 is the number 2022. */
+/** Rejects an unquoted date placeholder, because SQL evaluates 2026-03-01 to the number 2022. */
 function assertQuoted(sql: string): void {
   const bare = sql.replace(/'[^']*'|"[^"]*"|--.*|\/\*.*?\*\/|\$\$.*?\$\$/g, ' ');
   const [found] = /(?<![${])\{date(?:[+-]\d+\w)?(?::\w+[-/.][^{}]*)?\}/.exec(bare) ?? [];
   if (found) throw new Mistake(`has ${found} without quotes, which SQL takes for a calculation; write '${found}'`);
 }
 
-/** @param isArgument of a command. One that is only a placeholder can have any value */
+/** `isArgument`: the text is a command argument. An argument that consists only of a placeholder can take any value. */
 function fillText(text: string, values: Values, isArgument: boolean): string {
   const { parameters } = values;
   const [spaced] = /(?<![${])\{(?:date|hour)(?: +[-+:]|[-+] )[^{}]*\}/.exec(text) ?? [];
@@ -69,7 +69,7 @@ function fillText(text: string, values: Values, isArgument: boolean): string {
     if (escaped !== undefined) return escaped;
     if (Object.hasOwn(FORMATS, name)) return formatted(shifted(values, shift), format ?? FORMATS[name]!);
     const isKnown = Object.hasOwn(parameters, name);
-    // Such as the struct {a:1} in SQL.
+    // Not a placeholder, but for example the SQL struct {a:1}.
     if (!isKnown && format?.search(PART) === -1) return found;
     if (!isKnown) {
       const known = [...Object.keys(FORMATS), ...Object.keys(parameters)].join(', ');
@@ -85,7 +85,7 @@ function fillText(text: string, values: Values, isArgument: boolean): string {
   });
 }
 
-/** Days are those of the calendar, also where clocks change. A month earlier than 31 March is the last day of February. */
+/** Shifts the date. Days are calendar days, even across clock changes. One month before 31 March is the last day of February. */
 function shifted({ date, timetable }: Values, shift = '+0d'): string {
   const [, count, unit = ''] = /^([+-]\d{1,4})([hdwM])$/.exec(shift) ?? [];
   if (count === undefined) throw new Mistake(`moves a date by ${shift}; write hours, days, weeks or months, such as -1h, -1d, +2w or -1M`);
@@ -108,7 +108,7 @@ function formatted(date: string, format: string): string {
 
 const variableOf = (parameter: string): string => `FEITIAN_PARAMETER_${parameter.toUpperCase()}`;
 
-/** What programs get in their environment. */
+/** The environment variables that pass the date and the parameters to programs. */
 export const variablesOf = (values: Values): Record<string, string> => ({
   FEITIAN_DATE: fillText('{date}', values, false),
   FEITIAN_HOUR: fillText('{hour}', values, false),

@@ -1,7 +1,7 @@
 import type { SideInputs, Splits, TaskProgress, Winners } from '../contract.ts';
 import type { Task } from './document.ts';
 
-/** What is known about the input of each instance. All lists are empty if it reads no files. */
+/** Input size and location of each instance of a task. All lists are empty if the task reads no files. */
 export interface InstanceFacts {
   bytes: number[];
   /** Nodes that store the input, as indexes into `nodes`. */
@@ -17,12 +17,12 @@ export interface PlannedTask extends InstanceFacts {
   instances: number;
   /** The Pangu path of a JSON file with the `InstanceFacts` of a large task, which are then empty here. */
   facts?: string;
-  /** Set if it reads files. */
+  /** Set if the task reads files. */
   splits?: Splits;
   sideInputs?: SideInputs;
   inputBytes: number;
   inputFiles: number;
-  /** These identify the inputs as they were when the job was planned. Plans of older versions have none. */
+  /** Identify the inputs as they were when the job was planned. Plans of older versions have none. */
   fingerprints?: Fingerprints;
   /** Notes for people, see `JobProgress`. */
   notes?: string[];
@@ -32,24 +32,24 @@ export interface PlannedJob {
   /** The workflow run that owns the private directory. Absent in plans of older versions. */
   runId?: string;
   tasks: Record<string, PlannedTask>;
-  /** The digest of the tasks as the document has them. A failed run keeps its files only if its plan has this. */
+  /** Hash of the document's tasks. A failed run keeps its files for a retry only if its plan has a digest. */
   digest?: string;
-  /** The tasks that run in the place of a task with SQL, by its name (task-stages.ts). */
+  /** The stage tasks that replace an SQL task, by the name of that task (task-stages.ts). */
   stages?: Record<string, Task[]>;
-  /** What a retry has taken over from the failed run. */
+  /** The finished tasks that a retry has taken over from the failed run. */
   finished?: Pick<FinishedTasks, 'done' | 'repairs'>;
 }
 
-/** What a failed run leaves for a retry, besides the directories of its finished tasks. */
+/** The description of its finished tasks that a failed run leaves for a retry, next to their directories. */
 export interface FinishedTasks {
-  /** The run that has described them. */
+  /** The run that wrote this description. */
   runId: string;
-  /** That of the plan: a run with other tasks can't use these. */
+  /** Digest of the plan. A run with a different digest can't reuse these tasks. */
   digest: string;
   /** The plan of all tasks. Its paths are in the private directory of `runId`. */
   planned: Record<string, PlannedTask>;
   done: Record<string, { winners: Winners; progress: TaskProgress }>;
-  /** How often outputs were made again. Each time has attempt numbers of its own. */
+  /** Number of times that lost outputs were reproduced. Each repair has its own range of attempt numbers. */
   repairs: number;
   /** Tasks that a retry has removed from `done` because their input changed, each with the reason. */
   outdated?: Record<string, string>;
@@ -60,7 +60,7 @@ export interface TaskPublication {
   task: string;
   directory: string;
   overwrite: boolean;
-  /** What is replaced goes to the trash. */
+  /** Overwritten files go to the trash. */
   useTrash?: true;
   winners: Winners;
 }

@@ -1,7 +1,7 @@
 import type { Problem } from '../../../base/problems.ts';
 import type { Amounts, GroupSettings } from '../../groups-contract.ts';
 
-/** Other names could be virtual resources, which any node may offer later. */
+/** Common misspellings of resource names. Any other unknown name could be a virtual resource that a node offers later. */
 const MEANT: Readonly<Record<string, string>> = {
   cpus: 'cpu',
   CPU: 'cpu',
@@ -11,7 +11,7 @@ const MEANT: Readonly<Record<string, string>> = {
   memoryMib: 'memoryMiB',
 };
 
-/** Finds settings that contradict each other, and names that are certainly wrong. */
+/** Validates quota groups: finds contradictory limits and misspelled resource names. */
 export function groupProblems(groups: ReadonlyMap<string, GroupSettings>): Problem[] {
   const problems: Problem[] = [];
   for (const [name, settings] of groups)
@@ -30,7 +30,7 @@ export function groupProblems(groups: ReadonlyMap<string, GroupSettings>): Probl
   return problems;
 }
 
-/** The maxima of the groups that this one is part of. */
+/** The maximum of each ancestor of a group. */
 function limitsAbove(groups: ReadonlyMap<string, GroupSettings>, name: string): (readonly [string, Amounts | undefined])[] {
   const parts = name.split('/');
   return parts.slice(1).map((_, i) => {

@@ -1,7 +1,7 @@
 /**
- * A container id contains its origin: `<node>.i<incarnation of its Tubo>.e<epoch of the FuxiMaster>.<serial>`. A restarted FuxiMaster uses it to judge
- * a container that it does not know. If the node's Tubo has restarted since, the container is lost. If an earlier FuxiMaster granted it, it is
- * adopted. If this FuxiMaster granted it, it was taken back in the meantime and is lost.
+ * A container id contains its origin: `<node>.i<incarnation of its Tubo>.e<epoch of the FuxiMaster>.<serial>`. A restarted FuxiMaster uses it to
+ * judge a container that it does not know. If the node's Tubo has restarted since, the container is lost. If an earlier FuxiMaster granted it, it is
+ * adopted. If this FuxiMaster granted it, it has been revoked and is lost.
  */
 export interface ContainerOrigin {
   node: string;

@@ -42,7 +42,7 @@ export type FullExchange = z.output<typeof exchangeSchema>;
 export type PoolEvent =
   | { kind: 'nodeUp'; node: PoolNode }
   | { kind: 'nodeDown'; node: string; reason: string }
-  /** All quota groups that are set up. */
+  /** The complete list of configured quota groups. */
   | { kind: 'groups'; groups: [string, GroupSettings][] }
   /** All nodes that operators have drained, with the reasons. */
   | { kind: 'drained'; nodes: [string, string][] }
@@ -130,7 +130,7 @@ function handleExchange(pool: Pool, exchange: FullExchange): PoolEffect[] {
   return effects;
 }
 
-/** It stays known until its job has ended, so that a late exchange of it is ignored. */
+/** Releases a finished TaskMaster's containers. Its entry stays until the job ends, so that a late exchange from it is ignored. */
 function handleEnded(pool: Pool, key: string): void {
   const requester = pool.requesters.get(key);
   if (!requester) return;
@@ -197,7 +197,7 @@ function handleExpect(pool: Pool, keys: string[]): PoolEffect[] {
   return [];
 }
 
-/** A job with several TaskMasters is complete when each of them has answered. Only their first answer tells which ones there are. */
+/** Tracks recovery. A job has recovered when all its TaskMasters have answered; the first answer lists the others (`siblings`). */
 function handleAnswer(pool: Pool, { taskWorkflowId, taskRunId, task, siblings }: FullExchange): void {
   const { expected, answered } = pool.recovering ?? {};
   if (!expected || !answered) return;
