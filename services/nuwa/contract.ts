@@ -11,11 +11,9 @@ export * from './error-contract.ts';
 /**
  * Nuwa's public interface: the node model, the client interface and the errors.
  *
- * Revision: every change of the tree gets one, a positive integer that grows by one per change. The history of the whole tree is the sequence of
- * its revisions.
- * Version: how often the value of a node was set; 0 at its creation.
- * Paths are absolute, `/a/b`. Each segment has 1 to 255 bytes, is neither `.` nor `..`, and has no `/`, no control characters and no characters
- * beyond U+FFFF.
+ * A *revision* numbers a change of the tree: a positive integer that grows by one per change. A node's *version* counts how often its value was set,
+ * from 0 at its creation. Paths are absolute, `/a/b`. Each segment has 1 to 255 bytes, is neither `.` nor `..`, and has no `/`, no control characters
+ * and no characters beyond U+FFFF.
  */
 export const VALUE_BYTES_MAX = 1_048_576;
 
@@ -114,7 +112,7 @@ export const serviceInfoSchema = z.object({
 export type ServiceInfo = z.input<typeof serviceInfoSchema>;
 export type RegisteredService = z.output<typeof serviceInfoSchema>;
 
-/** Reads the value of a registration. It throws if the value is not valid, because anybody may have written it. */
+/** Parses the value of a registration node. Throws if it is invalid, since any client may have written it. */
 export function parseServiceInfo(value: Uint8Array): RegisteredService {
   return serviceInfoSchema.parse(JSON.parse(new TextDecoder().decode(value)));
 }
@@ -127,7 +125,7 @@ export const GUESTS_PATH = '/dayu/guests';
 export const SESSION_TTL_MS_DEFAULT = 5_000;
 export const SESSION_TTL_MS_MIN = 100;
 export const SESSION_TTL_MS_MAX = 600_000;
-/** Changes of a session are numbered. A client does not send a change whose number is this far above the lowest one without a reply. */
+/** Size of a session's request window: a client does not send a change whose number is this far above the lowest unanswered one. */
 export const REQUESTS_AHEAD_MAX = 512;
 /** Longest time that a poll waits for a change. A shorter time causes more calls, a longer one delays the detection of a lost connection. */
 export const POLL_WAIT_MS_MAX = 20_000;
@@ -142,7 +140,7 @@ const revision = z.number().int().nonnegative();
 
 /** Identifies a change, so that it is applied only once, even if it arrives several times. */
 const requestId = { session: sessionId, request: z.number().int().positive(), settled: z.number().int().nonnegative() };
-/** Only change the node that the caller has seen, identified by its version or by the revision that created it. Errors: BadVersion. */
+/** Compare-and-set condition: change the node only if it has this version, or was created by this revision. Errors: BadVersion. */
 const guard = { version: z.number().int().optional(), createRevision: z.number().int().optional() };
 
 const createOptions = {
@@ -192,10 +190,10 @@ export const serverStatusSchema = z.object({
    * group counts it as a voter, but its files are not those of that voter.
    */
   part: z.enum(['waiting', 'refused', 'voteless']).optional(),
-  /** Problems for people to read; empty if the server knows of none. */
+  /** Human-readable problems; empty if the server knows of none. */
   problems: z.array(z.string()).default([]),
   members: z.array(memberSchema),
-  /** How far the leader knows each other member to be. Other servers do not report it. */
+  /** Replication progress of each other member. Only the leader reports it. */
   progress: z.array(
     z.object({ id: z.string(), matchIndex: z.number().int(), state: z.enum(['probe', 'replicate', 'snapshot']), active: z.boolean() }),
   ),
@@ -318,7 +316,7 @@ export const nuwaService = defineService('nuwa', {
       response: z.object({ index: z.number().int(), term: z.number().int(), bytes: z.number().int() }),
       access: ADMIN,
     }),
-    /** A piece of that file; only the last one is shorter than requested. Errors: Compacted if the snapshot was deleted. */
+    /** Reads a piece of a snapshot file; only the last piece is shorter than requested. Errors: Compacted if the snapshot was deleted. */
     readSnapshot: idempotentMethod({
       request: z.object({
         index: z.number().int(),

@@ -78,8 +78,8 @@ export class SessionKeeper implements NuwaSession {
   }
 
   /**
-   * The same, but repeats the request with the same number until there is a reply or the session has ended. For changes whose result must be
-   * known, such as creating a node that blocks others.
+   * Like `write`, but retries with the same request number until there is a reply or the session has ended. For changes whose result must be known,
+   * such as creating a node that blocks other clients.
    */
   writeThrough<T>(call: (id: RequestId) => Promise<T>): Promise<T> {
     return this.write(async (id) => {
@@ -95,7 +95,7 @@ export class SessionKeeper implements NuwaSession {
     });
   }
 
-  /** Ends the loop. With `timeoutMs`, also closes the session on the server. */
+  /** Stops the keep-alive loop and closes the session on the server, waiting at most `timeoutMs`. */
   async close(timeoutMs: number): Promise<void> {
     this.#stopping.abort();
     this.#ended.abort(new NuwaError('NoSession', `session ${this.id} was closed`));
@@ -109,7 +109,7 @@ export class SessionKeeper implements NuwaSession {
     const { signal } = this.#stopping;
     const thirdMs = Math.floor(this.ttlMs / 3);
     const tryTimeoutMs = Math.min(TRY_TIMEOUT_MS, Math.ceil(thirdMs / 3));
-    // Its own time limit notices a hang sooner than pings would.
+    // With such a short timeout, the call itself detects a hung server sooner than pings would.
     const patient = tryTimeoutMs <= SILENCE_MS;
     let unansweredSinceMs: number | undefined;
     for (;;) {

@@ -4,7 +4,7 @@ import type { NuwaClient } from '../contract.ts';
 
 const KEY_BYTES = 32;
 
-/** The key of all processes that a node holds, as base64url; undefined if there is none. */
+/** Reads a secret key that processes share through the node at `path`, as base64url; undefined if there is none. */
 export async function readSharedKey(nuwa: Pick<NuwaClient, 'get'>, path: string): Promise<string | undefined> {
   try {
     return Buffer.from((await nuwa.get(path)).value).toString('utf8');
@@ -14,7 +14,7 @@ export async function readSharedKey(nuwa: Pick<NuwaClient, 'get'>, path: string)
   }
 }
 
-/** Makes the key at its first use. */
+/** Returns the shared key at `path`, generating it on first use. */
 export async function ensureSharedKey(nuwa: Pick<NuwaClient, 'get' | 'create'>, path: string): Promise<Buffer> {
   const found = await readSharedKey(nuwa, path);
   if (found !== undefined) return Buffer.from(found, 'base64url');

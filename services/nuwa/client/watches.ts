@@ -10,9 +10,9 @@ import { type Depth, takeSnapshot } from './snapshot.ts';
 import { Watching } from './watching.ts';
 
 /**
- * The watches of one client. They are polls, which any server can answer, and feeds distribute the results (core/client/feed.ts). The client
- * keeps the position of each watcher, and the servers keep the changes. So nothing is missed or repeated, whichever server answers and however
- * often a connection breaks.
+ * A client's watches are long polls, which any server can answer, and feeds distribute the results (core/client/feed.ts). The client keeps the
+ * revision of each watcher, and the servers keep the changes. So nothing is missed or repeated, whichever server answers and however often a
+ * connection breaks.
  */
 export interface WatchOptions {
   recursive?: boolean;
@@ -25,13 +25,13 @@ export interface WatchOptions {
 
 /** Additional time for the reply to a poll, and for a server to restart. */
 const MARGIN_MS = 10_000;
-/** After a call to a server failed, wait this long before the watches there ask another server. By then one is known to answer. */
+/** Delay between a failed call to a server and moving the polls to another server. By then the client has found one that answers. */
 const MOVE_MS = 250;
 const OUTAGE_BACKOFF = { maxMs: 1_000 };
 
 interface SharedFeed {
   readonly feed: Feed;
-  /** Ends its loop. */
+  /** Stops the feed's polling loop. */
   readonly stopping: AbortController;
 }
 
@@ -41,7 +41,7 @@ export class Watches {
   readonly #seenRevision: () => number;
   readonly #feeds = new Map<string, SharedFeed>();
   readonly #watching = new Map<Follower, Watching>();
-  /** Aborting one ends its waiting poll, so that a new one is sent. */
+  /** One controller for each pending long poll. Aborting it causes a new poll to be sent. */
   readonly #waits = new Set<AbortController>();
   #moving = false;
   /** Snapshots that are being read. Watchers that fell behind together share one. */
@@ -201,7 +201,7 @@ export class Watches {
     for (let tries = 1; !until.aborted && !this.closing.aborted; tries++) {
       try {
         const snapshot = await this.snapshot(path, depth);
-        // A shared snapshot that started too early is useless. But if the group never reached `place`, every snapshot is older than it.
+        // A shared snapshot that started too early is useless. But if the group never reached `position`, every snapshot is older than it.
         if (snapshot.revision < place && !notOfThisGroup) continue;
         const reason = notOfThisGroup
           ? `revision ${place} does not belong to this group`

@@ -9,7 +9,7 @@ const BEHIND_MS = 20;
 /** What the loop of a watcher needs from its client's watches. */
 export interface WatchingPort {
   begin: Promise<number | undefined>;
-  /** Started with this call, so it is at or near the position of the feed. */
+  /** The watch starts from now, so it is at or near the position of the feed. */
   fresh: boolean;
   signals: AbortSignal[];
   join(follower: Follower, watching: Watching): boolean;
@@ -21,7 +21,7 @@ export interface WatchingPort {
 
 const DONE = { done: true, value: undefined } as const;
 
-/** The loop of one watcher. */
+/** The iterator of one watch. It takes events from the shared feed, and polls by itself while it is behind. */
 export class Watching implements AsyncIterator<NuwaEvent, undefined> {
   readonly #port: WatchingPort;
   readonly #ending = new AbortController();

@@ -39,14 +39,14 @@ export interface Claim {
   readonly members: readonly ServerId[];
 }
 
-/** State of the server that receives a claim. */
+/** Founding state of the server that receives a claim. */
 export interface Standing {
   readonly id: ServerId;
   readonly birth: string;
   readonly mayVote: boolean;
   /** The initial members of its group. Empty if it was added later or does not know. */
   readonly members: readonly ServerId[];
-  /** The births of the other members when this server got its vote. */
+  /** The births of the other members, as stored when this server became able to vote. */
   readonly births: ReadonlyMap<ServerId, string>;
 }
 

@@ -1,8 +1,8 @@
 import type { NuwaEvent } from '../../contract.ts';
 
 /**
- * A stream of changes that all watchers of the same nodes in one client share. So a thousand watchers of a directory cost the server only one
- * request per batch of changes.
+ * A feed is a stream of changes that all watchers (followers) of the same nodes in one client share. So a thousand watchers of a directory cost the
+ * server only one request per batch of changes.
  *
  *   catching up --its position reaches the feed's--> joined --its queue is full, or the feed ended--> catching up
  *
@@ -10,11 +10,9 @@ import type { NuwaEvent } from '../../contract.ts';
  * leaves the feed when its queue is full. It keeps the queued events, and later polls for the rest by itself. So slow followers delay nobody, and
  * their memory is limited.
  *
- * Invariants:
- *   1. a follower gets every change after its start position exactly once, in order of revisions;
- *   2. all changes up to `place` were delivered or are queued, and none after it;
- *   3. the position of a joined follower is that of the feed or beyond;
- *   4. the queue is within its limits, or has a single batch.
+ * Invariants: 1. a follower gets every change after its start position exactly once, in order of revisions; 2. all changes up to `position` were
+ * delivered or are queued, and none after it; 3. the position of a joined follower is that of the feed or beyond; 4. the queue is within its limits,
+ * or has a single batch.
  */
 export interface Batch {
   /** Changes of the watched nodes, in order. */
@@ -125,7 +123,7 @@ export class Feed {
     follower.setJoined(false);
   }
 
-  /** Delivers a batch to all followers. Calls `told` for each follower that has something to do. */
+  /** Delivers a batch to all followers. Calls `wake` for each follower whose queue was empty and has events now. */
   spread(batch: Batch, told: (follower: Follower) => void): void {
     this.#revision = Math.max(this.#revision!, batch.revision);
     const bytes = bytesOf(batch.events);

@@ -12,12 +12,9 @@ import { BytesWriter } from './bytes-writer.ts';
  * Batches stay in the log, so a change of the format needs a new FORMAT and a reader for the old one.
  */
 export interface CommandBatch {
-  /**
-   * Identifies the server that submitted it, and which of its starts. A restarted server must not mistake old entries for replies to new
-   * requests.
-   */
+  /** Identifies the submitting server and its boot. A restarted server must not mistake old entries for replies to new requests. */
   readonly origin: string;
-  /** Id of the first command; the following ones count up from it. Negative for the server's own commands, for which nobody waits. */
+  /** Id of the first command; the following ones count up from it. Negative for the server's own commands, which no client awaits. */
   readonly firstId: number;
   readonly commands: readonly Command[];
 }

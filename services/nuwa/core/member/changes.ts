@@ -16,7 +16,7 @@ import type { WaitId } from './types.ts';
 export interface OwnBatch {
   readonly firstId: WaitId;
   readonly commands: readonly Command[];
-  /** Tick at which it was received, or sent. */
+  /** Tick at which the batch was received, or sent to the leader. */
   sinceTick: number;
   sentTo: ServerId | undefined;
 }
@@ -27,7 +27,7 @@ const BATCH_BYTES_MAX = 512 * 1024;
 
 export class OwnChanges {
   readonly #origin: string;
-  /** The client's batches, in the order in which they came. */
+  /** Pending batches by first id, in order of arrival. */
   readonly #batches = new Map<WaitId, OwnBatch>();
   #held = 0;
 

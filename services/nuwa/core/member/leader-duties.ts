@@ -5,9 +5,9 @@ import type { TreeState } from '../tree/state.ts';
 import type { Now } from './types.ts';
 
 /**
- * The leader's background work: it tracks when clients were last heard of, closes expired sessions, and deletes nodes whose time is over, all
- * through normal commands. Created anew for each leadership. So every session then gets its full TTL again, because the new leader does not know
- * what the old one had heard.
+ * The leader's background work: it tracks the last keep-alive of each session, closes expired sessions, and deletes expired TTL and container nodes,
+ * all through normal commands. Created anew for each leadership, so every session then gets its full TTL again: the new leader does not know the old
+ * one's keep-alives.
  */
 export class LeaderDuties {
   readonly #clock = new SessionClock();
@@ -31,7 +31,7 @@ export class LeaderDuties {
     return this.#clock.due(state, now.monotonicMs, everyMs).map((session) => ({ kind: 'closeSession', session, why: 'expired' }));
   }
 
-  /** Returns nothing while earlier deletions are in progress. */
+  /** Returns commands that delete expired nodes; none while earlier deletions are in progress. */
   dueNodes(state: TreeState, now: Now): Command[] {
     if (this.#reaping) return [];
     const due = dueForReaping(state, now.wallMs);
@@ -39,7 +39,7 @@ export class LeaderDuties {
     return due;
   }
 
-  /** Called when such commands were applied or failed. Failed ones become due again later. */
+  /** Called when commands of `dueSessions` or `dueNodes` were applied or failed. Failed ones become due again later. */
   ended(commands: readonly Command[]): void {
     for (const command of commands) {
       if (command.kind === 'reap') this.#reaping = false;

@@ -32,6 +32,7 @@ export { MEMBER_LIMITS, MEMBER_RING, MEMBER_TIMING, type MemberOptions, TICK_MS 
 
 const NO_COMMANDS: readonly Command[] = [];
 
+/** One Nuwa server as a pure state machine. `step` joins Raft, the tree, session expiry, and pending changes and reads, and returns the effects. */
 export class Member {
   readonly id: ServerId;
   readonly #raft: Raft;
@@ -42,7 +43,7 @@ export class Member {
   readonly #electionTicks: number;
   /** The duties of the leader, while this server leads. */
   #duties: LeaderDuties | undefined;
-  /** The leader that it follows and its term, after the last step. */
+  /** The leader and its term, as of the last step. */
   #leader: ServerId | undefined;
   #leaderTerm = 0;
   #tick = 0;
@@ -206,7 +207,8 @@ export class Member {
     const payloads = held.map((batch) => this.#changes.encode(batch));
     for (const batch of held) this.#changes.sent(batch, this.id, this.#tick);
     const { refused } = this.#drive({ kind: 'propose', timeMs: this.#now.wallMs, payloads });
-    // The leader is handing over or no longer leads, so these changes have certainly not happened. Keep them for the next leader.
+    // If Raft refuses, this server is transferring its leadership or has lost it. The changes have certainly not happened, so keep them for the next
+    // leader.
     if (refused === undefined) return;
     for (const { firstId, commands } of held) {
       if (this.#changes.remove(firstId) === undefined) continue;
@@ -261,7 +263,7 @@ export class Member {
   #release({ ask, gone }: Confirmed): void {
     for (const id of ask.reads) this.#effects.readable.push(id);
     for (const { id, session } of ask.keepAlives) {
-      // This server may no longer be the leader. But it renewed the session while it certainly was, see `#ask`.
+      // This server may no longer be the leader. But it renewed the session while it certainly was; see `#requestReadIndex`.
       const lives = gone
         ? !gone.includes(session)
         : (this.#duties?.lives(this.state, session, this.#now) ?? this.state.sessions.has(session));
@@ -279,7 +281,7 @@ export class Member {
     this.#send(from, { kind: 'answer', askId, index, gone });
   }
 
-  // ---- what peers say ----
+  // ---- peer messages ----
 
   #handleMessage(from: ServerId, message: PeerMessage): void {
     switch (message.kind) {
@@ -310,7 +312,7 @@ export class Member {
     if (!this.#duties || term !== this.#raft.term) return this.#send(from, { kind: 'refused', batchId });
     const { origin } = decodeHead(batch);
     const taken = this.#forwarded.get(origin) ?? 0;
-    // A duplicate, or a batch that was overtaken. The sender learns the result from the log or by a timeout.
+    // A duplicate or reordered batch. The sender learns the result from the log or by a timeout.
     if (batchId <= taken) return;
     const { refused } = this.#drive({ kind: 'propose', timeMs: this.#now.wallMs, payloads: [batch] });
     if (refused !== undefined) return this.#send(from, { kind: 'refused', batchId });

@@ -1,16 +1,16 @@
 import type { ServerId } from '../raft/types.ts';
 
-/** A read request from another server. */
+/** A ReadIndex request from another server. */
 export interface PeerAsk {
   readonly from: ServerId;
   readonly askId: number;
-  /** Sessions whose clients that server has heard of. */
+  /** Sessions for which that server has received keep-alives. */
   readonly sessions: readonly string[];
 }
 
 /**
- * Pending read requests of the other servers, on the leader. They first wait for a quorum. If they contain sessions, they also wait until this
- * server has applied the same index, because the other server may already know a session that was just opened.
+ * The other servers' pending ReadIndex requests, on the leader. They first wait for a quorum. If they contain sessions, they also wait until this
+ * server has applied the read index, because the other server may already know a session that was just opened.
  */
 export class PeerAsks {
   /** Requests of other servers, by their id in Raft. */
