@@ -116,7 +116,7 @@ export type TableFormat = (typeof TABLE_FORMATS)[number];
 /** `file`: each record is a whole file. */
 export type InputFormat = RecordFormat | { kind: TableFormat | 'file' };
 
-/** The Pangu path of a JSON file of type `SplitsFile`. A short list is given itself, which saves writing and reading a file. */
+/** The Pangu path of a JSON file of type `SplitsFile`. A short list is passed inline, which saves writing and reading a file. */
 export type Splits = string | SplitsFile;
 
 /** Ranges are `[file index, offset, length]`. A record belongs to the range that contains its first byte. Only with the format `file`, a range can be empty. */
@@ -126,7 +126,7 @@ export interface SplitsFile {
   versions?: string[];
   /** The name of each file below the destination, for the operator `copy`. */
   names?: string[];
-  /** Tells runners of earlier versions to decompress. Others look at the first bytes of each file. */
+  /** Tells runners of earlier versions to decompress. Current runners detect compression from each file's first bytes. */
   decompress?: boolean;
   /** How the files are read as a table. Absent in plans of older versions, and for other formats. */
   table?: TableReading;

@@ -11,7 +11,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** No entry of /etc/passwd has it, as with `docker run --user` and on OpenShift. */
 const NAMELESS = { uid: 54_321, gid: 54_321 };
 
-const SOURCES = ['cli/ui/user-name.ts', 'setup/cache-directory.ts', 'setup/postgres.ts', 'setup/postgres-user.ts'];
+const SOURCES = ['cli/shared/user-name.ts', 'setup/cache-directory.ts', 'setup/postgres.ts', 'setup/postgres-user.ts'];
 const PROGRAM = `
 import { statSync } from 'node:fs';
 const loaded = await Promise.all(${JSON.stringify(SOURCES.map((path) => `${ROOT}infra/${path}`))}.map((path) => import(path)));
