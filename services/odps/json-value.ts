@@ -1,8 +1,8 @@
 import { type DuckDBType, type DuckDBValue, type DuckDBValueConverter, type Json, JsonDuckDBValueConverter } from '@duckdb/node-api';
 
-/** Within objects and lists, whole numbers are numbers, as they were in JSON. Only those that JavaScript would change are texts. */
+/** Inside structs and lists, integers stay JSON numbers. Only those beyond JavaScript's safe range become strings. */
 const within: DuckDBValueConverter<Json> = (value, type) =>
   typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : JsonDuckDBValueConverter(value, type, within);
 
-/** A value of DuckDB as JSON. A whole number above 32 bits that stands alone is a text, so that it stays exact. */
+/** Converts a DuckDB value to JSON. A top-level integer wider than 32 bits becomes a string, so that it stays exact. */
 export const toJsonValue = (value: DuckDBValue, type: DuckDBType): Json => JsonDuckDBValueConverter(value, type, within) as Json;

@@ -8,7 +8,7 @@ import { lentDirectory } from './core/lent-path.ts';
 
 type Lend = ServiceHandlers<typeof odpsService>['lend'];
 
-/** Stores files of a client's disk until the call ends, however it does. */
+/** Handles `lend`: stores a client's local files in Pangu, and removes them when the call ends for any reason. */
 export function lendFiles(pangu: Pick<PanguClient, 'createWriteStream' | 'rm'>, cluster: string): Lend {
   return async (_, { incoming, send, signal }) => {
     const directory = lentDirectory(cluster, randomBytes(16).toString('hex'));

@@ -7,14 +7,14 @@ interface Runnable {
   run(...values: never[]): Promise<unknown>;
 }
 
-/** Prepares a query, and counts how it ends: once if it can't be prepared, or else each of its runs. */
+/** Prepares a query and records its metrics: once if preparing fails, otherwise once per run. */
 export type MeasureQuery = <Query extends Runnable>(prepare: () => Promise<Query>) => Promise<Query>;
 
-/** The result of queries that failed for a reason that is no `SqlError`. */
+/** The `result` label for failures that are not a `SqlError`. */
 const INTERNAL = 'Internal';
 
 export function measureQueries({ queries, running, querySeconds }: Metrics<typeof ODPS_METRICS>): MeasureQuery {
-  // So that the first failure already is an increase.
+  // Initialise the series, so that the first failure shows as an increase.
   queries.inc({ result: INTERNAL }, 0);
   const ended = (result: string, startedMs: number): void => {
     queries.inc({ result });
@@ -34,7 +34,7 @@ export function measureQueries({ queries, running, querySeconds }: Metrics<typeo
   return async (prepare) => {
     const startedMs = performance.now();
     const query = await measured(startedMs, prepare);
-    /** People wait for the preparation too, which looks at files. */
+    /** The first run's duration includes the preparation, which samples files, because users wait for it too. */
     let preparingMs = performance.now() - startedMs;
     const run: Runnable['run'] = async (...values) => {
       const startedMs = performance.now() - preparingMs;
@@ -48,7 +48,7 @@ export function measureQueries({ queries, running, querySeconds }: Metrics<typeo
 }
 
 function codeOf(error: unknown): string {
-  // Of a client that has cancelled before the engine began.
+  // The client cancelled before the engine started.
   if (error instanceof PostgresError && error.sqlState === SQL_STATES.queryCancelled) return 'Cancelled';
   const found = error instanceof PostgresError ? error.cause : error;
   return found instanceof SqlError ? found.code : INTERNAL;

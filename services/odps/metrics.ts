@@ -1,7 +1,7 @@
 import { counter, gauge, histogram } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/** Metrics of SQL. Questions of clients about the catalogue of Postgres are no queries. */
+/** ODPS metrics. Clients' queries on the emulated Postgres catalogue are not counted. */
 export const ODPS_METRICS = {
   queries: counter(
     'feitian_odps_queries_total',

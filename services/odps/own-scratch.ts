@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { processStartTime } from '../base/process.ts';
 
 /**
- * The scratch directory of this process. In an upgrade, two processes have the same data directory for a while, and each removes its scratch directory when it
- * stops. Those of processes that were killed are removed here, and so is `scratch`, which earlier versions used.
+ * Returns this process's scratch directory. During an upgrade two processes share the data directory, and each removes its own on stopping. This
+ * removes those of killed processes, and `scratch`, which earlier versions used.
  */
 export async function ownScratch(dataDir: string): Promise<string> {
   await mkdir(dataDir, { recursive: true });

@@ -19,7 +19,7 @@ import { isOfOts } from './open-source.ts';
 import { resultOf, runQuery } from './run-query.ts';
 import { TARGET } from './target.ts';
 
-/** Leaves the result where `resultOf` finds it. */
+/** Runs a query and leaves its result in the RESULT table. */
 type RunQuery = (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal) => Promise<void>;
 
 interface Preparing {
@@ -27,28 +27,28 @@ interface Preparing {
   runsAtOnce: boolean;
 }
 
-/** A query that can run several times. */
+/** A prepared query that can run several times. */
 export interface Runs {
   first: OpenQuery;
-  /** @returns the query with its result */
+  /** @returns the open query, which holds the result */
   run(values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery>;
   close(): void;
 }
 
-/** One client. Its statements run one after the other, but several of their results can be read at the same time. */
+/** A client's SQL session. Its statements run one at a time, but several of their results can be read concurrently. */
 export class Session implements SqlSession {
   readonly #services: () => Promise<QueryServices>;
   readonly #tables: SessionStore;
   readonly #user: SqlUser;
   readonly #seen: StagesSeen | undefined;
   readonly #closing = new AbortController();
-  /** All that have something on disk or in memory. */
+  /** Queries that still hold disk space or memory. */
   readonly #open = new Set<OpenQuery>();
   readonly #working = new Set<Promise<unknown>>();
-  /** Counts this session's changes and the ends of its transactions. What was looked up before one of them may be out of date. */
+  /** Incremented by each change and transaction end in this session. Catalogue lookups from an earlier epoch may be stale. */
   #epoch = 0;
 
-  /** @param services opens DuckDB if it is not open */
+  /** @param services opens DuckDB on first use */
   constructor(services: () => Promise<QueryServices>, store: TableStore, user: SqlUser, seen?: StagesSeen) {
     this.#tables = new SessionStore(store);
     this.#services = async () => ({ ...(await services()), store: this.#tables.store });
@@ -63,7 +63,7 @@ export class Session implements SqlSession {
         const restore = transaction.savepoint();
         return () => this.#changing(restore);
       },
-      // No signal interrupts a commit, so it is never reported as cancelled.
+      // A commit takes no abort signal, so it is never reported as cancelled.
       commit: async () => {
         if (this.#closing.signal.aborted) throw new SqlError('Cancelled', 'the transaction was rolled back, because the server stops');
         await this.#tracked(this.#changing(() => this.#tables.commit()));
@@ -84,13 +84,13 @@ export class Session implements SqlSession {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    // DuckDB must have let go of a connection before it is closed.
+    // A connection may be closed only after DuckDB has stopped using it.
     await Promise.allSettled(this.#working);
     await Promise.all([...this.#open].map((query) => this.#close(query)));
     await this.#tables.rollback();
   }
 
-  /** @param explanation if the query is only explained */
+  /** @param explanation set for `explain` */
   async #prepareQuery(sql: string, preparing: Preparing, explanation?: Explanation): Promise<PreparedSql> {
     const runOne: RunQuery | undefined =
       explanation && (async (query, values, signal) => explainQuery(query, explanation, await this.#services(), values, signal));
@@ -146,7 +146,7 @@ export class Session implements SqlSession {
     return change();
   }
 
-  /** The first run uses what was looked up to describe the query, unless a table has changed. Later ones look again. */
+  /** The first run reuses the query opened for describing it, unless a table has changed. Later runs open it again. */
   async #prepareRuns(
     sql: string,
     { signal, runsAtOnce }: Preparing,
@@ -158,7 +158,7 @@ export class Session implements SqlSession {
     const epoch = this.#epoch;
     const first = await open(signal);
     let ready: OpenQuery | undefined = first;
-    // Nothing tells whether items of OTS or a listing have changed since.
+    // There is no way to tell whether OTS items or a listing have changed since.
     const mayBeOld = !runsAtOnce && (first.tables.some(isOfOts) || readListing(sql) !== undefined);
     const run = async (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery> => {
       try {
@@ -167,7 +167,7 @@ export class Session implements SqlSession {
         return query;
       } catch (error) {
         await this.#close(query);
-        // Large files are only looked at in part. A later value can tell that a column has another type.
+        // Types of large files are inferred from samples. If a later value doesn't fit, retry with the type that it needs.
         const more = withAskedTypes(types, messageOf(error));
         if (signal.aborted || !more) throw error;
         types = more;
@@ -209,7 +209,7 @@ export class Session implements SqlSession {
     };
   }
 
-  /** As a job, if the tables of the query are too large for this process. */
+  /** Falls back to a job if the query failed for being too large for this process. */
   async #runElsewhere(query: OpenQuery, asked: Pick<AskedQuery, 'text' | 'values'>, signal: AbortSignal, error: unknown): Promise<void> {
     const choosesRows = query.tables.some(({ name }) => name === TARGET);
     if (query.tables.length === 0 || choosesRows || !hasCode(sqlErrorOf(error), 'TooLarge')) throw error;
@@ -245,7 +245,7 @@ export class Session implements SqlSession {
     if (this.#open.delete(query)) await query.close();
   }
 
-  /** Prepares or runs a statement. */
+  /** Wraps the preparation or a run of a statement. */
   #statement<T>(asked: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     return this.#during(asked, async (signal) => {
       await this.#tables.transaction?.startStatement();
@@ -253,7 +253,7 @@ export class Session implements SqlSession {
     });
   }
 
-  /** Ends the work when the caller or the session does. */
+  /** Runs `work` with a signal that aborts when the caller cancels or the session closes. */
   async #during<T>(asked: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const signal = asked ? AbortSignal.any([asked, this.#closing.signal]) : this.#closing.signal;
     try {
@@ -264,14 +264,14 @@ export class Session implements SqlSession {
     }
   }
 
-  /** `close` waits for it. */
+  /** Registers work that `close` must wait for. */
   #tracked<T>(working: Promise<T>): Promise<T> {
     this.#working.add(working);
     return working.finally(() => this.#working.delete(working));
   }
 }
 
-/** Whether the query would find the same quota group, tables and functions now. */
+/** Whether the query's quota group, tables and functions are unchanged since it was opened. */
 const isCurrent = async ({ quotaGroup, stored, functions }: OpenQuery, user: SqlUser, store: TableStore): Promise<boolean> =>
   quotaGroup === (user.quotaGroup?.() ?? quotaGroup) &&
   (await store.arePresent(stored)) &&

@@ -1,6 +1,6 @@
 /**
- * DuckDB works in the threads that Node also has for files. If long queries had all of them, nothing else would go on, not even small queries. So some threads are left
- * free, and further queries wait for their turn.
+ * Limits concurrent queries. DuckDB shares libuv's thread pool with file I/O, so long queries could starve everything else, even small queries. Some
+ * threads are therefore kept free, and further queries wait.
  */
 import { Slots } from '../../base/slots.ts';
 
@@ -9,7 +9,7 @@ const THREADS_LEFT = 2;
 
 export type TakeTurn = <Result>(signal: AbortSignal, work: () => Promise<Result>) => Promise<Result>;
 
-/** @param max so many pieces of work run at the same time */
+/** @param max the concurrency limit */
 export function createTurns(max: number): TakeTurn {
   const slots = new Slots(max);
   return async (signal, work) => {
@@ -23,5 +23,5 @@ export function createTurns(max: number): TakeTurn {
 }
 
 const threads = Number(process.env.UV_THREADPOOL_SIZE) || THREADS_DEFAULT;
-/** For the queries of this process, since it has one pool of threads. */
+/** Shared by all queries of this process, since it has one thread pool. */
 export const takeTurn = createTurns(Math.max(1, threads - THREADS_LEFT));

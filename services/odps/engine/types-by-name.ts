@@ -1,6 +1,6 @@
 import type { DuckDBConnection, DuckDBType } from '@duckdb/node-api';
 
-/** Types by the names that DuckDB gives them. Names that it does not know are left out. */
+/** Resolves DuckDB type names. Unknown names are skipped. */
 export async function typesByName(connection: DuckDBConnection, names: ReadonlySet<string>): Promise<Map<string, DuckDBType>> {
   const types = new Map<string, DuckDBType>();
   for (const name of names) {

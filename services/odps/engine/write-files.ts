@@ -7,12 +7,12 @@ import { type ColumnRange, isOrdered, keyOf, type TableColumn } from '../core/ta
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { fieldIds } from './field-ids.ts';
 
-/** Queries leave out whole files, and a change of one row writes a whole file. */
+/** Target file size. Queries prune whole files, and changing one row rewrites a whole file. */
 const FILE_SIZE = '256MB';
-/** Longer texts help little, and of very long ones DuckDB gives only the beginning. */
+/** Longest string kept as a statistic. Longer ones help little, and DuckDB truncates very long ones. */
 const LIMIT_LENGTH_MAX = 100;
 
-/** What DuckDB tells of a file that it has written, in its own words. */
+/** A row of DuckDB's `return_stats` output, describing one written file. */
 interface Written {
   filename: string;
   count: bigint;
@@ -25,7 +25,7 @@ interface Entry<Value> {
   value: Value;
 }
 
-/** @param query gives the columns of the table, in their order. If it gives no row, there is no file */
+/** @param query returns the table's columns in order. If it returns no rows, no file is written */
 export async function writeFiles(
   connection: DuckDBConnection,
   query: string,
@@ -38,7 +38,7 @@ export async function writeFiles(
   const ids = columns.map((column, i) => `${quotedName(keyOf(column))}: ${fieldIds(statement.columnType(i), column.id)}`);
   statement.destroySync();
   const keys = partitionedBy.map((id) => keyOf(columns.find((column) => column.id === id)!));
-  // Two values can have the same directory, so each file needs a name of its own.
+  // Two partition values can map to the same directory, so file names must be unique.
   const division =
     keys.length > 0
       ? `partition_by (${keys.map(quotedName).join(', ')}), write_partition_columns, filename_pattern '{uuid}'`
@@ -61,10 +61,10 @@ export async function writeFiles(
 
 function rangeOf(column: TableColumn, { column_statistics: all }: Written): [id: number, ColumnRange][] {
   const found = findValue(all, quotedName(keyOf(column)));
-  // A column with fields has numbers only for those.
+  // A nested column has statistics only for its fields.
   if (!found || !isOrdered(column.type)) return [];
   const [min, max, nulls] = ['min', 'max', 'null_count'].map((key) => findValue(found, key));
-  // DuckDB takes NaN for the greatest number, but leaves it out here.
+  // DuckDB sorts NaN as the greatest number, but omits it from these statistics.
   const isKnown = min !== undefined && max !== undefined && max.length <= LIMIT_LENGTH_MAX && findValue(found, 'has_nan') !== 'true';
   return [[column.id, { nulls: Number(nulls), ...(isKnown ? { min, max } : {}) }]];
 }

@@ -1,4 +1,4 @@
-/** The REST protocol of Iceberg's catalogues, as far as it reads: https://iceberg.apache.org/rest-catalog-spec. Its namespaces are the schemas. */
+/** The read-only part of Iceberg's REST catalogue protocol (https://iceberg.apache.org/rest-catalog-spec). Namespaces are schemas. */
 import type { FindKey } from '../../access-keys/client.ts';
 import type { Queryable } from '../../base/database.ts';
 import { catalogueName, DEFAULT_NAMESPACE, DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
@@ -20,11 +20,11 @@ export interface CatalogueContext {
 
 export interface CatalogueRequest {
   readonly method: string;
-  /** Behind the address of the catalogue and still encoded, such as `v1/config`. */
+  /** Relative to the catalogue's URL and still percent-encoded, such as `v1/config`. */
   readonly path: string;
   readonly query: ReadonlyMap<string, string>;
   readonly authorization: string | undefined;
-  /** Where the client reads files. */
+  /** The S3 endpoint from which the client reads files. */
   readonly s3: { readonly endpoint: string; readonly region: string };
   body(): Promise<string>;
 }
@@ -58,13 +58,13 @@ async function answer(context: CatalogueContext, { method, path, query, authoriz
   const user = await readToken(authorization, context.findKey);
   if (method !== 'GET' && method !== 'HEAD')
     throw new IcebergError('ForbiddenException', 'other engines can only read these tables: change them with SQL in Feitian');
-  // Otherwise Iceberg's own client tries to get a new token for an old one, without the access key.
+  // Otherwise Iceberg's own client tries to exchange an old token for a new one, without the access key.
   if (part === 'config') return { defaults: {}, overrides: { 'token-exchange-enabled': 'false' }, endpoints: ENDPOINTS };
   if (version !== 'v1' || part !== 'namespaces' || (kind !== undefined && kind !== 'tables') || rest.length > 0)
     throw new IcebergError('BadRequestException', `the catalogue has no ${path}`);
   const namespaces = (await listSchemas(context.db)).map(({ name }) => namespaceOf(name));
   if (namespace === undefined) return { namespaces: query.has('parent') ? [] : namespaces.map((name) => [name]) };
-  // Spark asks so whether `default.sales.history` is a table. If not, it is the history of `sales`.
+  // Spark probes whether `default.sales.history` is a table. On NoSuchTable, it reads the history of `sales` instead.
   if (!namespaces.includes(namespace))
     throw new IcebergError(table ? 'NoSuchTableException' : 'NoSuchNamespaceException', `there is no namespace ${namespace}`);
   if (kind === undefined) return { namespace: [namespace], properties: {} };
@@ -106,7 +106,7 @@ async function load(
 
 function decoded(text: string): string {
   const name = decodeURIComponent(text);
-  // Postgres refuses such texts.
+  // Postgres rejects strings with NUL.
   if (name.includes('\0')) throw new IcebergError('BadRequestException', `${text} is no name`);
   return name;
 }

@@ -1,4 +1,4 @@
-/** Writes Avro files (https://avro.apache.org/docs/1.12.0/specification), as far as the manifests of Iceberg need it. Their schemas have attributes of its own. */
+/** Writes the subset of Avro (https://avro.apache.org/docs/1.12.0/specification) that Iceberg manifests need, with Iceberg's schema attributes. */
 export type AvroSchema = 'int' | 'long' | 'string' | 'bytes' | AvroRecord | AvroArray | readonly ['null', AvroSchema];
 export interface AvroRecord {
   type: 'record';
@@ -10,14 +10,14 @@ export interface AvroArray {
   items: AvroSchema;
   logicalType?: 'map';
 }
-/** Of a record by the names of its fields. A union has the value itself, or undefined. */
+/** A record is an object keyed by field name. A nullable union is the value itself, or undefined. */
 export type AvroValue = number | string | Buffer | readonly AvroValue[] | { readonly [name: string]: AvroValue | undefined };
 
 const MAGIC = Buffer.from('Obj\x01');
-/** Between blocks. It is the same in all files, so that the same rows give the same bytes. */
+/** The sync marker between blocks. It is constant, so that the same rows give the same bytes. */
 const SYNC = Buffer.alloc(16, 'feitian.manifest');
 
-/** A file with one block. @param metadata for readers, beside the schema */
+/** Encodes a file with one block. @param metadata header entries besides the schema */
 export function avroFile(schema: AvroRecord, metadata: Readonly<Record<string, string>>, rows: readonly AvroValue[]): Buffer {
   const entries = Object.entries({ ...metadata, 'avro.schema': JSON.stringify(schema), 'avro.codec': 'null' });
   const header = entries.flatMap(([key, value]) => [bytesOf(Buffer.from(key)), bytesOf(Buffer.from(value))]);
@@ -40,7 +40,7 @@ function encode(schema: AvroSchema, value: AvroValue | undefined): Buffer {
 
 const bytesOf = (bytes: Buffer): Buffer => Buffer.concat([longOf(bytes.length), bytes]);
 
-/** Seven bits a byte, the lowest first. The sign is in the lowest bit. */
+/** Encodes a zigzag varint. */
 function longOf(value: number): Buffer {
   const bytes: number[] = [];
   let rest = value < 0 ? -2 * value - 1 : 2 * value;

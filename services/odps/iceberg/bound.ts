@@ -1,10 +1,10 @@
-/** The least and greatest values of columns, in the bytes that Iceberg's manifests have (appendix D of its specification). */
+/** Encodes the lower and upper bounds of columns for Iceberg manifests (appendix D of the specification). */
 import { DAY_MICROS, microsOf } from '../../base/sql-time.ts';
 
 /**
- * @param type of Iceberg
- * @param value as DuckDB writes it
- * @returns undefined if the catalogue's words can't say it, such as for infinity and dates after the year 9999. Then clients read the file
+ * @param type the Iceberg type
+ * @param value in DuckDB's text format
+ * @returns undefined if the value can't be encoded, such as infinity or a date after the year 9999. Clients then don't prune the file
  */
 export function boundOf(type: string, value: string, end: 'lower' | 'upper'): Buffer | undefined {
   switch (type) {
@@ -16,7 +16,7 @@ export function boundOf(type: string, value: string, end: 'lower' | 'upper'): Bu
       return numberBytes(8, (bytes) => bytes.writeBigInt64LE(BigInt(value)));
     case 'float':
     case 'double': {
-      // DuckDB's `inf` is read as NaN here, which the specification forbids as a bound.
+      // DuckDB's `inf` parses as NaN here, which the specification forbids as a bound.
       if (!Number.isFinite(Number(value))) return undefined;
       const number = signedZero(Number(value), end);
       return type === 'float'
@@ -40,7 +40,7 @@ export function boundOf(type: string, value: string, end: 'lower' | 'upper'): Bu
   }
 }
 
-/** Iceberg takes -0 for less than 0, and DuckDB for the same. */
+/** Iceberg sorts -0 before 0, while DuckDB treats them as equal. */
 const signedZero = (value: number, end: 'lower' | 'upper'): number => (value === 0 ? (end === 'lower' ? -0 : 0) : value);
 
 function numberBytes(size: number, write: (bytes: Buffer) => void): Buffer {
@@ -49,7 +49,7 @@ function numberBytes(size: number, write: (bytes: Buffer) => void): Buffer {
   return bytes;
 }
 
-/** In two's complement, with the first byte first. */
+/** Encodes an integer as big-endian two's complement, in as few bytes as possible. */
 function shortest(value: bigint): Buffer {
   let size = 1;
   while (BigInt.asIntN(size * 8, value) !== value) size++;

@@ -4,7 +4,6 @@ import type { TableColumn } from '../core/table-columns.ts';
 import { TokenReader } from '../core/token-reader.ts';
 import { IcebergError } from './iceberg-error.ts';
 
-/** A type as Iceberg writes it in JSON. */
 export type IcebergType = string | StructType | ListType | MapType;
 export interface IcebergField {
   id: number;
@@ -32,7 +31,7 @@ interface MapType {
   'value-required': false;
 }
 
-/** Types whose values are the same in Iceberg. It has no unsigned numbers, and its readers refuse files with them. */
+/** DuckDB types with an exact Iceberg equivalent. Iceberg has no unsigned integers, and its readers reject files with them. */
 const SAME: Readonly<Record<string, string>> = {
   BOOLEAN: 'boolean',
   TINYINT: 'int',
@@ -51,7 +50,7 @@ const SAME: Readonly<Record<string, string>> = {
   'TIMESTAMP WITH TIME ZONE': 'timestamptz',
 };
 
-/** Reads a type of DuckDB. The fields within it get the ids that the files have. Errors: BadRequestException if Iceberg has no such type. */
+/** Converts a DuckDB type to Iceberg's. Nested fields get the same ids as in the files. Errors: BadRequestException if Iceberg lacks the type. */
 export function columnType({ id, name, type: whole }: Pick<TableColumn, 'id' | 'name' | 'type'>): IcebergType {
   const nextId = fieldNumbers(id);
   const refuse = (): never => {
@@ -61,7 +60,7 @@ export function columnType({ id, name, type: whole }: Pick<TableColumn, 'id' | '
     );
   };
 
-  /** Calls `read` for each part of a list, which gets its type. */
+  /** Calls `read` for each comma-separated item, with a function that parses the item's type. */
   function within<Part>(list: string, read: (reader: TokenReader, type: () => IcebergType) => Part): Part[] {
     const reader = new TokenReader(sqlTokens(list), refuse);
     const parts: Part[] = [];

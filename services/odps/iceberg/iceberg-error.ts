@@ -1,4 +1,4 @@
-/** Names of errors in Iceberg's REST protocol, by which clients choose their own, and their HTTP status. */
+/** HTTP status by error type of Iceberg's REST protocol. Clients choose their exception by the type. */
 const STATUS = {
   BadRequestException: 400,
   NotAuthorizedException: 401,
@@ -7,7 +7,7 @@ const STATUS = {
   NoSuchTableException: 404,
 } as const;
 
-/** What a client of the catalogue is told. The message is for people. */
+/** An error response of the Iceberg catalogue. */
 export class IcebergError extends Error {
   override readonly name = 'IcebergError';
   readonly type: keyof typeof STATUS;
@@ -25,7 +25,7 @@ export class IcebergError extends Error {
     return { error: { message: this.message, type: this.type, code: this.status } };
   }
 
-  /** In the words of OAuth 2.0, for those who ask for a token. */
+  /** The body in OAuth 2.0 format, for the token endpoint. */
   get forToken(): object {
     return { error: this.status === 401 ? 'invalid_client' : 'unsupported_grant_type', error_description: this.message };
   }

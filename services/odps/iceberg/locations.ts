@@ -1,20 +1,19 @@
-/** Where other engines find a table: each has a folder in a bucket that no S3 client can make, since its name has a `_`. */
+/** The virtual bucket in which other engines find tables, one folder each. No S3 client can create it, since its name has a `_`. */
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
 
 export const TABLES_BUCKET = 'iceberg_tables';
 
-/** A state of a table. */
 export interface Place {
   id: string;
   version: number;
 }
 
-/** What is written of each state. Readers want these endings. */
+/** Suffixes of the metadata files of each version. Readers require them. */
 const ENDINGS = { table: '.metadata.json', manifests: '-manifests.avro', files: '-files.avro' } as const;
 export type Description = keyof typeof ENDINGS;
 
 const ID = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
-/** Files of the first version of Feitian with tables are in no directory of their own. */
+/** The data subdirectory is optional, because the first Feitian version with tables had none. */
 const KEY = new RegExp(
   String.raw`^(${ID})/(?:metadata/(\d{1,15})(\.metadata\.json|-manifests\.avro|-files\.avro)|data((?:/[\w-]+)?/[\w-]+\.parquet))$`,
 );
@@ -26,7 +25,7 @@ export const fileLocation = (id: string, path: string): string => `${tableLocati
 
 export type Located = (Place & { what: Description }) | { id: string; path: string };
 
-/** What lies under a key of the bucket, if there can be anything. */
+/** Parses a key of the bucket. @returns undefined if no object can have this key */
 export function locate(key: string): Located | undefined {
   const [, id, version, ending, file] = KEY.exec(key) ?? [];
   if (id === undefined) return undefined;

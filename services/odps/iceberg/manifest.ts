@@ -1,4 +1,4 @@
-/** The files of a state of a table, as Iceberg's readers want to know them: a list of manifests, and a manifest with its files (format version 2). */
+/** Writes Iceberg's manifest list and manifest (format version 2) for the files of one table version. */
 import type { TableFile } from '../store/stored-table.ts';
 import { type AvroRecord, type AvroSchema, type AvroValue, avroFile } from './avro.ts';
 import { boundOf } from './bound.ts';
@@ -8,7 +8,7 @@ import type { Schema } from './schema.ts';
 const field = (id: number, name: string, type: AvroSchema) => ({ name, type, 'field-id': id });
 const optional = (id: number, name: string, type: AvroSchema) => ({ name, type: ['null', type] as const, default: null, 'field-id': id });
 
-/** By the ids of columns. Avro's own maps have only texts as keys. */
+/** A map keyed by column id, encoded as an array because Avro maps allow only string keys. */
 function byColumn(keyId: number, valueId: number, value: AvroSchema): AvroSchema {
   const fields = [field(keyId, 'key', 'int'), field(valueId, 'value', value)];
   return { type: 'array', logicalType: 'map', items: { type: 'record', name: `k${keyId}_v${valueId}`, fields } };

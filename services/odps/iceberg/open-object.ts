@@ -17,7 +17,7 @@ export interface ObjectsContext {
   readonly cluster: string;
 }
 
-/** A file of a table, or what describes its files. It never changes. */
+/** An immutable data file or metadata file of a table. */
 export interface TableObject {
   readonly size: number;
   readonly modifiedAtMs: number;
@@ -25,14 +25,14 @@ export interface TableObject {
   read(start: number, end: number): Buffer | Readable;
 }
 
-/** Finds what other engines read of a table. @returns undefined if there is no such object, or the reader may not read the table */
+/** Opens an object of the tables bucket. @returns undefined if it does not exist, or the reader may not read the table */
 export async function openObject(context: ObjectsContext, reader: KeyHolder, key: string): Promise<TableObject | undefined> {
   const located = locate(key);
   if (!located) return undefined;
   return 'path' in located ? openFile(context, reader, located) : describeState(context, reader, located);
 }
 
-/** Only files that the catalogue has: others may belong to a change that was never published. */
+/** Opens only files that the catalogue lists: others may belong to a change that was never published. */
 async function openFile(
   { db, pangu, cluster }: ObjectsContext,
   reader: KeyHolder,

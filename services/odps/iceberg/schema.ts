@@ -19,7 +19,7 @@ export const schemaOf = (columns: readonly TableColumn[], id: number): Schema =>
   })),
 });
 
-/** Whether Iceberg has all types of these columns. */
+/** Whether Iceberg supports the types of all these columns. */
 export function isDescribable(columns: readonly Pick<TableColumn, 'name' | 'type'>[]): boolean {
   try {
     for (const column of columns) columnType({ id: 0, ...column });
@@ -36,7 +36,7 @@ interface MappedField {
   fields?: MappedField[];
 }
 
-/** The ids of columns by their names in files, for files without ids. The first version of Feitian with tables wrote such. */
+/** Iceberg's name mapping, for files without field ids. The first Feitian version with tables wrote such files. */
 export const nameMapping = (columns: readonly TableColumn[]): MappedField[] =>
   columns.map((column) => mapped(column.id, keyOf(column), columnType(column)));
 

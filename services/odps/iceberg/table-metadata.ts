@@ -4,17 +4,17 @@ import { stateLocation, tableLocation } from './locations.ts';
 import { isDescribable, nameMapping, type Schema, schemaOf } from './schema.ts';
 
 /**
- * Describes a table in format version 2 of Iceberg. Each state is a snapshot with all of its files, and has the version as its id.
+ * Builds Iceberg table metadata (format version 2). Each table version is a snapshot with all its files, and its number is the snapshot id.
  *
- *  - Snapshots have no parents. Otherwise clients could ask for what changed between two, and would not hear of removed rows.
- *  - There are no partitions. Each file says between which values its rows are, so clients leave out the same files.
+ * - Snapshots have no parents. Otherwise clients could read incrementally between two, and would miss deleted rows.
+ * - There is no partition spec. Each file has column bounds, so clients prune the same files.
  *
  * Errors: BadRequestException if Iceberg lacks the type of a column.
  */
 export function tableMetadata({ id, version, comment, columns, states }: TableHistory): object {
   const present = columns.length - 1;
   const described = columns
-    // Past states with types that Iceberg lacks are left out, so that the present one can be read.
+    // Omit past versions with types that Iceberg lacks, so that the current one stays readable.
     .map((each, i) => ({ ...each, schema: i === present || isDescribable(each.columns) ? schemaOf(each.columns, i) : undefined }))
     .filter(({ until }) => states[0]!.version < until);
   const snapshots = states.flatMap((state) => {

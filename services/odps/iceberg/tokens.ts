@@ -1,6 +1,6 @@
 /**
- * Clients of the catalogue show the id and the secret of an access key once, and get a token (OAuth 2.0, client credentials). The token holds a temporary key, with
- * which they also read the files. So they need no other settings, and the secret of the access key stays with them.
+ * Catalogue clients exchange an access key's id and secret for a token (OAuth 2.0 client credentials). The token contains a temporary key that also
+ * reads the files, so clients need no other settings, and the access key's secret is not passed on.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { type FindKey, type KeyHolder, temporaryKey } from '../../access-keys/client.ts';
@@ -8,9 +8,9 @@ import type { KeyPair } from '../../access-keys/contract.ts';
 import { ODPS_SERVICE } from '../contract.ts';
 import { IcebergError } from './iceberg-error.ts';
 
-/** As long as a state of a table can be read when the next one has come. */
+/** Lifetime of the temporary key: as long as a superseded table version stays readable. */
 const KEY_MS = 24 * 3_600_000;
-/** Clients renew their tokens so often. So whoever opens a table can read it for most of a day. */
+/** Token lifetime. Clients renew hourly, so a client that opens a table can read it for most of a day. */
 const TOKEN_S = 3_600;
 
 /** @param form the body of the request. Errors: BadRequestException, NotAuthorizedException */
@@ -36,7 +36,7 @@ export async function issueToken(form: string, authorization: string | undefined
 
 export interface SignedIn {
   holder: KeyHolder;
-  /** Reads the files. */
+  /** The temporary key for reading files. */
   key: KeyPair;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The type of a column is only known after the last item. So each item is stored at once as a line of JSON with one field for each attribute and type, such as `N3`
- * for the numbers of the fourth attribute. columns.ts then makes columns of these fields. No name of a user is in the file.
+ * A column's type is known only after the last OTS item. So each item is written immediately as a JSON line with one field per attribute and type,
+ * such as `N3` for numbers of the fourth attribute, and columns.ts builds columns from these fields. The file contains no user-chosen field names.
  */
 import type { Item, Value } from '../../ots/contract.ts';
 import type { OtsTableSummary } from '../../ots/rows-contract.ts';
@@ -13,15 +13,15 @@ export const EXPORT_HINT = '"feitian ots export" writes a table to files, which 
 
 export type StoredType = Exclude<keyof Value, 'NULL'>;
 
-/** What the items have under one name. */
+/** What has been seen of one attribute across all items. */
 export interface Attribute {
   readonly name: string;
   readonly place: number;
   readonly isKey: boolean;
   readonly types: Set<StoredType>;
-  /** Of `N` and `NS`. */
+  /** Range of the `N` and `NS` values. */
   readonly numbers: NumberRange;
-  /** A list or a map has a number that is a string in its JSON. */
+  /** A list or map contains a number that had to be written as a JSON string. */
   hasQuotedNumbers: boolean;
 }
 
@@ -41,7 +41,7 @@ export class Attributes {
     return [...this.#byName.values()];
   }
 
-  /** Takes note of an item. @returns its line. Errors: TooLarge. */
+  /** Records an item's attributes and types. @returns its JSON line. Errors: TooLarge. */
   lineOf(item: Item): string {
     const fields: string[] = [];
     for (const [name, value] of Object.entries(item)) {
@@ -69,7 +69,7 @@ export class Attributes {
   }
 }
 
-/** Without the names of types. Sets become arrays, and bytes stay base64. */
+/** Converts a value to JSON without DynamoDB's type tags. Sets become arrays, and binary values stay base64. */
 function plainJson(value: Value, attribute: Attribute): string {
   const { N, NS, L, M } = value;
   if (N !== undefined) {

@@ -1,4 +1,4 @@
-/** Makes a column of each attribute, with a type that changes no value. */
+/** Maps each OTS attribute to a column, with a type that holds all its values exactly. */
 import { quotedName } from '../../fuxi/client.ts';
 import { type Attribute, fieldOf, type StoredType } from './attributes.ts';
 
@@ -8,11 +8,11 @@ export interface OtsColumn {
   type: string;
   /** SQL over the fields of the stored lines. */
   value: string;
-  /** What those who use it should know. */
+  /** Notices for users whose query reads the column. */
   notes: string[];
 }
 
-/** Of the fields, as `read_json` takes them. */
+/** DuckDB types of the stored fields, for `read_json`. */
 const FIELD_TYPES: Readonly<Record<StoredType, string>> = {
   S: 'VARCHAR',
   N: 'VARCHAR',
@@ -28,7 +28,7 @@ const FIELD_TYPES: Readonly<Record<StoredType, string>> = {
 export const fieldTypes = (attributes: readonly Attribute[]): string =>
   `{${attributes.flatMap((each) => [...each.types].map((type) => `${fieldOf(each, type)}: '${FIELD_TYPES[type]}'`)).join(', ')}}`;
 
-/** The keys, and then the others by name. So the order does not depend on that of the items. */
+/** Keys first, then the other attributes by name, so that the column order does not depend on the item order. */
 export function columnsOf(attributes: readonly Attribute[]): OtsColumn[] {
   const others = attributes.filter(({ isKey }) => !isKey).sort((a, b) => (a.name < b.name ? -1 : 1));
   const sorted = [...attributes.filter(({ isKey }) => isKey), ...others];
@@ -51,7 +51,7 @@ const isSqlName = (name: string): boolean => name !== '' && !name.includes('\0')
 const whyRenamed = ({ name }: Attribute): string =>
   isSqlName(name) ? 'because another one differs from it only in capital letters' : 'because SQL has no such name';
 
-/** Of attributes that differ only in capitals, only a key keeps its name. So a query can't get one of the others in the place of another. */
+/** If attributes differ only in case, only a key keeps its name and the others are numbered, so a query can't get the wrong one. */
 function columnNames(attributes: readonly Attribute[]): string[] {
   const folded = attributes.map(({ name }) => name.toLowerCase());
   const taken = new Set(folded);
@@ -93,7 +93,7 @@ function typed(attribute: Attribute, shown: string): { type: string; value: stri
   }
 }
 
-/** Each value names its type, as in DynamoDB's protocol. So the number 1 and the string "1" stay different. */
+/** A column of mixed types is JSON with DynamoDB's type tags, so that the number 1 and the string "1" stay distinct. */
 function mixed(attribute: Attribute, types: readonly StoredType[], shown: string): { type: string; value: string; note: string } {
   const cases = types.map((type) => {
     const field = fieldOf(attribute, type);

@@ -5,13 +5,13 @@ import { OTS_SERVICE } from '../../ots/contract.ts';
 import { otsRowsService } from '../../ots/rows-contract.ts';
 import type { OtsServices } from './find-tables.ts';
 
-/** A call would wait some seconds for a front to appear. In a cluster without OTS, `show tables` should not. */
+/** Checks Nuwa first, because an RPC would wait seconds for a frontend to appear and delay `show tables` in a cluster without OTS. */
 export function connectOts({ cluster, nuwa, kuafu }: { cluster: string; nuwa: NuwaClient; kuafu: KuafuClient }): OtsServices['ots'] {
   const rows = kuafu.service(otsRowsService, `nuwa://${cluster}/${OTS_SERVICE}/`);
   return () =>
     nuwa.listPage(`${SERVICES_PATH}/${OTS_SERVICE}`, { limit: 1 }).then(
       ({ children }) => (children.length > 0 ? rows : undefined),
-      // Kuafu remembers the fronts while Nuwa is away.
+      // Kuafu caches the frontends while Nuwa is unavailable.
       (error) => (hasCode(error, 'NoNode') ? undefined : rows),
     );
 }

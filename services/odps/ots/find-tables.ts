@@ -1,4 +1,4 @@
-/** Finds the tables of OTS that a query means, and that a user may read. */
+/** Resolves the OTS tables that a query references, and checks that the user may read them. */
 import { hasCode, reasonOf } from '../../base/errors.ts';
 import { KuafuError, type ServiceClient } from '../../kuafu/contract.ts';
 import { OtsRowsError, type OtsTableSummary, type otsRowsService } from '../../ots/rows-contract.ts';
@@ -11,14 +11,14 @@ export type OtsRows = ServiceClient<typeof otsRowsService>;
 
 export interface OtsServices {
   cluster: string;
-  /** @returns undefined while no front of OTS runs */
+  /** @returns undefined while no OTS frontend is running */
   ots?: (() => Promise<OtsRows | undefined>) | undefined;
 }
 
 export interface OtsSource {
-  /** In the query. */
+  /** The name in the query. */
   name: string;
-  /** In OTS. */
+  /** The name in OTS. */
   table: string;
 }
 
@@ -42,13 +42,13 @@ export async function findOtsTables(services: OtsServices, user: SqlUser, named:
   return [...found].map(([name, table]) => ({ name, table }));
 }
 
-const NAMES = '"show tables" lists the tables. A name with a point or a hyphen needs quotes, as in ots."my-table".';
+const NAMES = '"show tables" lists the tables. A name with a dot or a hyphen needs quotes, as in ots."my-table".';
 const TWINS = 'Copy one of them first, with "create table … as".';
 
-/** The longest wait for OTS in a statement that does not need it. */
+/** Timeout for OTS calls in statements that also work without OTS. */
 const ASIDE_MS = 2_000;
 
-/** Those that the user may read, for statements that also work without them. @returns undefined if OTS does not answer */
+/** Lists the OTS tables that the user may read, on a best-effort basis. @returns undefined if OTS does not respond */
 export async function listOtsTables({ ots, cluster }: OtsServices, user: SqlUser): Promise<OtsTableSummary[] | undefined> {
   if (!ots) return [];
   try {
@@ -59,7 +59,7 @@ export async function listOtsTables({ ots, cluster }: OtsServices, user: SqlUser
   }
 }
 
-/** Notes on tables of the catalogue that a query gets in the place of tables of OTS. */
+/** Notices about catalogue tables that shadow an OTS table of the same name. */
 export async function hiddenOtsTables(services: OtsServices, user: SqlUser, names: readonly string[]): Promise<string[]> {
   const tables = names.length > 0 ? ((await listOtsTables(services, user)) ?? []) : [];
   return names

@@ -1,6 +1,6 @@
 /**
- * Copies tables of OTS to the local disk, all in one call, and so of one moment. Only the items tell which columns there are. So, unlike files, they are read
- * before the query is checked.
+ * Copies OTS tables to the local disk in a single call, so that they come from one snapshot. Only the items reveal the columns, so unlike files they
+ * are read before the query is checked.
  */
 import { appendFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import { Attributes, EXPORT_HINT } from './attributes.ts';
 import { columnsOf, fieldTypes } from './columns.ts';
 import { explainOts, type OtsRows, type OtsSource } from './find-tables.ts';
 
-/** Items need more bytes as JSON than OTS counts. Usual ones stay far below this. */
+/** Limit on the JSON size of items, as a multiple of the limit on their size in OTS. Typical items stay far below it. */
 const STORED_FACTOR = 4;
 
 interface ReadOptions {
@@ -31,7 +31,7 @@ interface ReadOptions {
 interface Copy extends OtsTableSummary {
   path: string;
   attributes: Attributes;
-  /** DuckDB must be told. */
+  /** The longest line, for DuckDB's `maximum_object_size`. */
   lineBytesMax: number;
 }
 
@@ -93,7 +93,7 @@ function tableOf(name: string, copy: Copy, { connection, facts }: ReadOptions): 
   const columns = all.map(({ name, type }) => ({ name, type }));
   const how = `format = 'newline_delimited', records = true, hive_partitioning = false, maximum_object_size = ${copy.lineBytesMax + 2 ** 20}`;
   const lines = `read_json(${quoted(copy.path)}, ${how}, columns = ${fieldTypes(attributes)})`;
-  // The names are given outside, so that none of them can stand for a field.
+  // Column names are applied outside the subquery, so that none can shadow a stored field.
   const rows = `(select ${all.map(({ value }) => value).join(', ')} from ${lines}) as items(${all.map(({ name }) => quotedName(name)).join(', ')})`;
   return {
     name,

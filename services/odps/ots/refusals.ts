@@ -1,4 +1,4 @@
-/** What can't be done with tables of OTS. */
+/** Errors for statements that OTS tables don't support. */
 import { SqlError } from '../contract.ts';
 import type { Change } from '../core/change.ts';
 import { isOtsName, OTS_SCHEMA } from '../core/ots-name.ts';
@@ -8,7 +8,7 @@ import { EXPORT_HINT } from './attributes.ts';
 const USE_INSTEAD =
   'Change tables and items with "feitian ots" or a DynamoDB client. For a copy that SQL can change: create table t as from ots.NAME';
 
-/** Those who have a schema `ots` of their own can make and change tables there as in any other. Errors: InvalidSql. */
+/** Refuses changes to OTS tables. If users created a real schema `ots`, its tables can be changed as usual. Errors: InvalidSql. */
 export async function refuseOtsChange(store: TableStore, change: Change): Promise<void> {
   if (!('table' in change) || change.kind === 'copy to') return;
   const isNew = ['create table', 'create table as', 'create view'].includes(change.kind);
@@ -25,7 +25,7 @@ export async function refuseOtsChange(store: TableStore, change: Change): Promis
   }
 }
 
-/** The instances of a job could not see the items at the same moment. */
+/** A job can't read OTS tables, because its instances would not see the same snapshot. */
 export const cannotBeJob = (name: string): SqlError =>
   new SqlError('TooLarge', `this query would run as a job, and a job can't read ${name}: copy it first, with "create table … as"`, {
     details: {

@@ -9,13 +9,13 @@ export function aggregateSql(aggregate: Aggregate, column: ColumnSql): string {
 
 interface CallOptions {
   isDistinct: boolean;
-  /** Of the rows, for aggregates such as `list`. */
+  /** Row order for order-sensitive aggregates such as `list`. */
   orders: readonly Order[];
   filter: Expression | null;
   ignoresNulls?: boolean;
 }
 
-/** Also of an aggregate in a window. */
+/** Writes an aggregate call. Also used for window aggregates. */
 export function aggregateCallSql(called: Called, column: ColumnSql, { isDistinct, orders, filter, ignoresNulls }: CallOptions): string {
   const values = [...called.children.map((child) => expressionSql(child, column)), ...constantArguments(called)].join(', ');
   const sorted = orderBySql(orders, column);

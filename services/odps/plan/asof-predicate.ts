@@ -2,10 +2,10 @@ import { columnsIn } from './expression-sql.ts';
 import type { Expression } from './plan-format.ts';
 
 /**
- * The predicate of an `asof` join tests the match after it was chosen, as in `l.at - r.at < 5`. Behind `on`, a comparison of the two sides or a condition on the right side
- * alone would take part in the choice instead.
- * @param width of the left side
- * @returns whether DuckDB reads its SQL as a predicate again
+ * An `asof` join's predicate filters the match after it is chosen, as in `l.at - r.at < 5`. Written after `on`, a comparison between the two sides or
+ * a condition on the right side alone would instead affect which row matches.
+ * @param width column count of the left side
+ * @returns whether DuckDB would parse its SQL as a predicate again
  */
 export function staysPredicate(predicate: Expression, width: number): boolean {
   const hasRight = (part: Expression): boolean => columnsIn(part).some((place) => place >= width);

@@ -1,2 +1,2 @@
-/** The query has something that is not known to be right when several instances share the work. The message says what, as the end of "…, because". */
+/** Thrown if a query uses something not known to be safe to distribute. The message completes the sentence "…, because". */
 export class CannotSplit extends Error {}

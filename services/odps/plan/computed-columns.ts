@@ -3,10 +3,10 @@ import { type Fragment, madeOf } from './fragment.ts';
 import type { Expression } from './plan-format.ts';
 import { column, columnsOf, type Selected, selectFrom } from './rows.ts';
 
-/** Places that no column of a plan has. */
+/** Computed columns get indexes from here on, above those of any plan. */
 const FIRST_PLACE = 1_000_000;
 
-/** Makes a column of each expression that is none yet, so that it can decide the partition of a row. @returns also their places */
+/** Turns each expression into a column, unless it is one, so that rows can be partitioned by it. Also returns the column indexes. */
 export function withColumns(input: Fragment, expressions: readonly Expression[]): { fragment: Fragment; places: number[] } {
   const added: [number, Selected][] = [];
   const places = expressions.map((expression) => {

@@ -74,7 +74,7 @@ function timeText(micros: number): string {
   return `${parts.join(':')}.${String(micros % 1e6).padStart(6, '0')}`;
 }
 
-/** DuckDB keeps a UUID as a signed number, with its highest bit turned over, so that it sorts like its text. */
+/** DuckDB stores a UUID as a signed integer with the top bit flipped, so that it sorts like its text. */
 function uuidText(value: bigint): string {
   const hex = (BigInt.asUintN(128, value) ^ (1n << 127n)).toString(16).padStart(32, '0');
   return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-');

@@ -1,7 +1,7 @@
 import { CannotSplit } from './cannot-split.ts';
 import type { Selected } from './rows.ts';
 
-/** Parquet would change them: DuckDB writes long integers as DOUBLE, and intervals in milliseconds. */
+/** Substitutes for types that don't round-trip through Parquet: DuckDB writes 128-bit integers as DOUBLE, and intervals in milliseconds. */
 const CHANGED_IN_PARQUET: Readonly<Record<string, string>> = {
   '"NULL"': 'INTEGER',
   HUGEINT: 'VARCHAR',
@@ -12,7 +12,7 @@ const CHANGED_IN_PARQUET: Readonly<Record<string, string>> = {
 };
 const WITHIN = /\b(U?HUGEINT|INTERVAL|TIMESTAMP_M?S)\b|"NULL"/;
 
-/** @returns the type that a column has between two stages */
+/** @returns the type in which a column is shuffled between stages */
 export function exchangedType(type: string): string {
   const exchanged = CHANGED_IN_PARQUET[type] ?? type;
   if (WITHIN.test(exchanged.replace(/"(?:[^"]|"")*"/g, '')))
@@ -23,5 +23,5 @@ export function exchangedType(type: string): string {
 export const castTo = ({ sql, type }: Selected, other: string): Selected =>
   type === other ? { sql, type } : { sql: `cast(${sql} as ${other})`, type: other };
 
-/** One month is the same as 30 days, but not the same text. */
+/** Intervals can't be partition keys: one month equals 30 days, but their text differs. */
 export const canDecidePartition = (type: string): boolean => type !== 'INTERVAL';

@@ -6,7 +6,7 @@ import { listCallSql } from './list-calls.ts';
 import type { Expression, FunctionCall, Order, SqlType } from './plan-format.ts';
 import { fieldsOf, typeSql } from './type-sql.ts';
 
-/** Writes a column by its place in the input. */
+/** Returns the SQL for a column, given its index in the input. */
 export type ColumnSql = (index: number) => string;
 
 export function expressionSql(expression: Expression, column: ColumnSql): string {
@@ -67,7 +67,7 @@ function operatorSql(type: string, values: string[]): string {
   }
 }
 
-/** With decimals they have settings, which follow from the types of the arguments. */
+/** On decimals these operators have bind data, but it follows from the argument types. */
 const ARITHMETIC = new Set(['+', '-', '*']);
 
 function functionSql(call: FunctionCall, values: string[]): string {
@@ -76,7 +76,7 @@ function functionSql(call: FunctionCall, values: string[]): string {
   const isArithmetic = isOperator && ARITHMETIC.has(name);
   if (isOperator && OPERATORS.has(name) && (isArithmetic || !hasSettings) && values.length <= 2) {
     const called = values.length === 1 ? `(${name} ${values[0]})` : `(${values.join(` ${name} `)})`;
-    // The arguments have the width of the result already, so DuckDB would give it one more digit.
+    // The arguments already have the result's precision, so without the cast DuckDB would add another digit.
     return type.id === 'DECIMAL' ? `cast(${called} as ${typeSql(type)})` : called;
   }
   if (name === 'struct_pack')
@@ -86,11 +86,11 @@ function functionSql(call: FunctionCall, values: string[]): string {
   const ofList = listCallSql(call, values, expressionSql);
   if (ofList !== undefined) return ofList;
   if (!FUNCTIONS.has(name.toLowerCase()) || hasSettings) throw new CannotSplit(`it has the function ${name}`);
-  // A call of "position" without quotes has a syntax of its own.
+  // Unquoted, `position(` has its own syntax.
   return `${name === 'position' ? quotedName(name) : name}(${values.join(', ')})`;
 }
 
-/** @returns nothing if there is no order. DuckDB refuses to sort by a constant. */
+/** @returns an empty string if there is no sort key. Constant keys are dropped, because DuckDB rejects them */
 export function orderBySql(orders: readonly Order[], column: ColumnSql): string {
   const sorted = orders.filter(({ expression }) => expression.expression_class !== 'BOUND_CONSTANT');
   const list = sorted.map(
@@ -107,10 +107,10 @@ export function typeOf(expression: Expression): string {
   return typeSql('return_type' in expression ? expression.return_type : BOOLEAN);
 }
 
-/** The columns that an expression, or anything with expressions in it, reads. */
+/** Indexes of the columns referenced by an expression, or by any plan node that contains expressions. */
 export function columnsIn(part: unknown): number[] {
   if (typeof part !== 'object' || part === null) return [];
   if ('index' in part && 'expression_class' in part && part.expression_class === 'BOUND_REF') return [part.index as number];
-  // Settings can have expressions over something else.
+  // Expressions in bind data refer to something other than the input's columns.
   return Object.entries(part).flatMap(([key, value]) => (key === 'function_data' ? [] : columnsIn(value)));
 }

@@ -1,42 +1,44 @@
 import type { QueryStage, StageRead } from '../../fuxi/query-contract.ts';
 import type { Rows } from './rows.ts';
 
-/** A part of the query that can run within one stage. It grows with each operator that needs no rows of other instances. */
+/** A part of the query that runs within one stage. It grows by each operator that needs no rows from other instances. */
 export interface Fragment extends Rows {
   spread: Spread;
-  /** About how many rows there are, in all instances together. */
+  /** Estimated row count, across all instances. */
   size: number;
   reads: Readonly<Record<string, StageRead>>;
-  /** Queries that the SQL names, in an order in which each uses only earlier ones. */
+  /** CTEs that the SQL references, in dependency order. */
   named: ReadonlyMap<string, string>;
-  /** It only reads a table, and is quicker to run again than to store. */
+  /** The fragment only scans a table, so rerunning it is cheaper than storing its rows. */
   isQuickScan?: boolean;
-  /** The stage that sends exactly these rows, if nothing was done with them since. */
+  /** The upstream stage that sends exactly these rows, if no operator has been applied since. */
   sentBy?: StageDraft;
 }
 
-/** A stage that is complete but for its name in the plan, and for how it sends its rows. */
+/** A stage that lacks only its final name and its output partitioning. */
 export interface StageDraft extends Pick<Fragment, 'reads' | 'named' | 'types' | 'spread' | 'size'> {
   name: string;
-  /** One query, without those that it names. */
+  /** The stage's query, without its CTEs. */
   select: string;
   sends?: QueryStage['sends'];
 }
 
+/** How a fragment's rows are distributed across the instances of its stage. */
 export type Spread =
   /**
-   * Each instance that runs the fragment has all rows. With `once`, only one instance may run it: others could get other rows, as with `limit` without an order, or
-   * it is too much work to repeat.
+   * Replicated: every instance has all rows. With `once`, only one instance may run the fragment, because it is non-deterministic (`limit` without an
+   * order) or too expensive to repeat.
    */
   | { kind: 'whole'; once?: true }
   /**
-   * Each row is in exactly one instance. With `keys`, rows with the same values there are in the same instance. Each key is a set of columns, which have the same value.
+   * Partitioned: each row is in exactly one instance. With `keys`, rows with equal keys are in the same instance. Each key is a set of columns known
+   * to be equal.
    */
   | { kind: 'parts'; keys?: readonly ReadonlySet<number>[] };
 
 export const ONCE: Spread = { kind: 'whole', once: true };
 
-/** Something that was made of fragments in the same stage. @param size if it is not that of the largest input */
+/** Builds a fragment from others in the same stage. @param size @default that of the largest input */
 export const madeOf = (inputs: readonly Fragment[], rows: Rows, spread: Spread, size?: number): Fragment => ({
   ...rows,
   spread,
