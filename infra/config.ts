@@ -13,7 +13,7 @@ import { type Environment, temporalFromEnvironment } from './temporal-config.ts'
  * one place, so that a role either starts with everything that it needs or reports all mistakes at once.
  */
 
-/** By the names that commander gives to flags: `nuwaId` for `--nuwa-id`. */
+/** Flag values, keyed as commander names them: `nuwaId` for `--nuwa-id`. */
 export type RoleFlags = Readonly<Record<string, string | boolean | undefined>>;
 
 type Settings = SettingsOf<typeof COMMON_SETTINGS>;
@@ -119,7 +119,7 @@ function securityOf({ identity, trust, insecure, tlsCertificate, tlsKey }: Setti
   return { identityFile: resolve(identity), trustFile: resolve(trust), ...(tls ? { tls } : {}) };
 }
 
-/** The address and certificate for clients of a role, which are not Feitian's own processes. */
+/** The address and certificate at which a role serves external clients. */
 function endpointOf(
   endpoint: Endpoint | undefined,
   read: (declared: Readonly<Record<string, Setting>>) => Record<string, unknown>,
@@ -155,7 +155,7 @@ function schemeProblems({
   if (!certified)
     return needing === undefined
       ? []
-      : [`${needing} needs ${nameOf(tlsCertificate)} and ${nameOf(tlsKey)}: this machine's certificate (\`feitian key join\`)`];
+      : [`${needing} needs ${nameOf(tlsCertificate)} and ${nameOf(tlsKey)}: this host's certificate (\`feitian key join\`)`];
   if (insecure) return [];
   return answers
     .filter((address) => address.startsWith('tcp://') && !isLoopback(address))

@@ -18,7 +18,7 @@ export async function migrateDatabase(url: string): Promise<void> {
     postgres(url, { max: 1, max_lifetime: null, prepare: false, onnotice: () => {}, connect_timeout: 10 }),
   ) as [postgres.Sql, postgres.Sql];
   try {
-    // Behind a pooler, the lock of a session would stay with the pooler's connection.
+    // Takes a transaction-level lock, because behind a pooler a session-level lock would stay with the pooler's connection.
     await guard.begin(async (sql) => {
       await sql`set local idle_in_transaction_session_timeout = 0`;
       await sql`select pg_advisory_xact_lock(${MIGRATION_LOCK})`;

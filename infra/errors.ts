@@ -4,7 +4,7 @@ import { FeitianError } from '../services/base/errors.ts';
 export const CLUSTER_CODES = [
   'BadConfig', // an invalid option or environment variable
   'NoTemporal', // no Temporal CLI or test server was found, and none could be downloaded
-  'NoPostgres', // there is no Postgres for this machine
+  'NoPostgres', // there is no Postgres build for this platform
   'StartFailed', // a step of the start failed; details.step, details.log
   'PartsDiffer', // the database, Nuwa, Temporal and the disks do not belong together; details.parts
   'NotRunning', // no cluster in this directory

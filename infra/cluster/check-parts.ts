@@ -30,18 +30,18 @@ import { writePrivateFile } from './private-file.ts';
 import { removeTree } from './remove-tree.ts';
 
 /**
- * Checks at each start that the parts of a cluster belong together; judge-parts.ts has the rules. There are two checks. The first runs before
- * anything is started, so that a missing database is not silently replaced by an empty one. The second runs when the database, Nuwa and Temporal
- * answer, before any role that would change them.
+ * Checks at each start that the parts of a cluster (database, Nuwa, Temporal, disks) belong together; judge-parts.ts has the rules. The first check
+ * runs before anything is started, so that a missing database is not silently replaced by an empty one. The second runs when the database, Nuwa and
+ * Temporal answer, before any role that would change them.
  */
 const SAMPLE = 1_000;
 
-/** What a user has accepted, with `feitian up --accept` or by restoring a backup. */
+/** The parts that a user has accepted despite a mismatch, with `feitian up --accept` or by restoring a backup. */
 const acceptedSchema = z.object({ parts: z.array(z.enum(PARTS)), newStorage: z.boolean().default(false) });
 type Accepted = z.infer<typeof acceptedSchema>;
 
 /**
- * Makes the next `up` accept parts as they are, for when they were replaced on purpose. If all parts are accepted, the storage gets a new id.
+ * Makes the next `up` accept parts that were replaced on purpose. If all parts are accepted, the storage gets a new id.
  *
  * @default all parts
  */
@@ -80,7 +80,7 @@ const entriesOf = (path: string): Promise<string[]> => readdir(path).catch(() =>
 export interface ReachedParts {
   db: Database;
   nuwa: NuwaClient;
-  /** Absent if the cluster uses an external Temporal server, which we do not mark. */
+  /** Absent if the cluster uses an external Temporal server, which gets no storage mark. */
   temporal?: { mark: StorageMark | undefined };
 }
 
@@ -101,12 +101,12 @@ export async function checkParts(layout: Layout, shape: ClusterShape, { db, nuwa
   refuse(judgeParts(found), accepted.parts, layout);
   if (originalOf(layout) !== undefined) await accept(db, found, { parts: [...PARTS], newStorage: true });
   else if (accepted.parts.length > 0) await accept(db, found, accepted);
-  // Makes every copy of a part that is taken now older than what this start records.
+  // Raising the generation makes any existing copy of a part recognisable as stale.
   await raiseGeneration(db);
   await rm(layout.acceptFile, { force: true });
 }
 
-/** Writes the mark of the database into Temporal, and records in the database that Temporal has it. */
+/** Writes the database's storage mark (id and generation) into Temporal, and records in the database that Temporal has it. */
 export async function passMark(url: string, write: (mark: StorageMark) => Promise<void>): Promise<void> {
   const { db, close } = openDatabase(url, { connectionsMax: 1 });
   try {
@@ -163,7 +163,7 @@ async function readNuwaMark(nuwa: NuwaClient): Promise<StorageMark | undefined> 
   }
 }
 
-/** Records in the database which parts get a new mark, whatever mark they have. The controlling master then writes it. */
+/** Records in the database which parts must get a new storage mark, whatever their current one. The leading Pangu master then writes it. */
 async function accept(db: Database, { database, nuwa, temporal, disks }: FoundParts, { parts, newStorage }: Accepted): Promise<void> {
   const marks = [database.mark, nuwa, temporal?.mark, ...disks.map(({ mark }) => mark)].filter((mark) => mark !== undefined);
   const generation = Math.max(0, ...marks.map((mark) => mark.generation)) + 1;

@@ -30,34 +30,37 @@ const knownSchema = z.object({
       }),
     )
     .default([]),
-  /** `http`: `host:port` for requests to all services, by host name. Absent in a cluster that runs no services. */
+  /** `http`: the router's `host:port`, which selects a service by the request's host name. Absent in a cluster that runs no services. */
   router: z.object({ http: z.string() }).optional(),
-  /** For S3 clients. Absent in a cluster without object storage. */
+  /** Endpoint for S3 clients. Absent in a cluster without object storage. */
   oss: z.object({ endpoint: z.string(), region: z.string() }).optional(),
-  /** For DynamoDB clients. Absent in a cluster without tables. */
+  /** Endpoint for DynamoDB clients. Absent in a cluster without tables. */
   ots: z.object({ endpoint: z.string(), region: z.string() }).optional(),
-  /** For Postgres clients, which name any database. The user is that of the administrator. */
+  /** Endpoint for Postgres clients, which may use any database name. `user` is the administrator's. */
   sql: z.object({ address: z.string(), user: z.string().optional(), passwordFile: z.string().optional() }).optional(),
   prometheus: z.string().optional(),
   alertmanager: z.string().optional(),
   grafana: z.string().optional(),
   admin: z.object({ keyFile: z.string() }),
-  /** Client certificate for programs on this machine, in a cluster with TLS. */
+  /** Client certificate for programs on this host, in a cluster with TLS. */
   tls: z.object({ certificateFile: z.string(), keyFile: z.string() }).optional(),
   /** Whether jobs must name their submitter; `feitian job submit` does so automatically. */
   requireSubmitter: z.boolean().optional(),
-  /** Whether programs of jobs run as users of their own. */
+  /** Whether the programs of jobs run in a sandbox, as separate users. */
   fence: z.boolean().optional(),
-  /** Whether it runs a bridge of machines. */
+  /** Whether the cluster runs the network bridge to ECS guests. */
   ecsBridge: z.boolean().optional(),
-  /** Directories of this machine whose files jobs may use. */
+  /** Directories of this host whose files jobs may use. */
   sharedDirectories: z.array(z.string()).optional(),
 });
 export type ClusterInfo = z.infer<typeof knownSchema>;
 /** Roles add entries of their own (`shown` in services/roles/contract.ts). */
 export const clusterInfoSchema = knownSchema.loose();
 
-/** From then on, this process calls the addresses of the cluster as they are, whatever the environment says of other servers. Errors: NotRunning. */
+/**
+ * Reads `cluster.json`. Also changes this process's environment, so that proxy and PG* settings meant for other servers do not apply to the cluster.
+ * Errors: NotRunning.
+ */
 export async function readClusterInfo(directory: string): Promise<ClusterInfo> {
   const { clusterFile, dir } = layoutOf(directory);
   const text = await readFile(clusterFile, 'utf8').catch((cause) => {
@@ -69,7 +72,7 @@ export async function readClusterInfo(directory: string): Promise<ClusterInfo> {
   return info;
 }
 
-/** People write this file too. */
+/** Reports readable errors, because the file may be written by hand. */
 function parseInfo(text: string): ClusterInfo {
   const parsed = clusterInfoSchema.safeParse(JSON.parse(text));
   if (parsed.success) return parsed.data;

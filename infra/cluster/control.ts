@@ -26,17 +26,17 @@ export const controlRequestSchema = z.discriminatedUnion('method', [
   z.object({ method: z.literal('kill'), ...target }),
   /** Resolves when the process is ready with a pid other than `pid`. */
   z.object({ method: z.literal('awaitRestart'), ...target, pid: z.number().int() }),
-  /** Kills all processes of a node with SIGKILL and does not restart them, as if the machine were lost. */
+  /** Kills all processes of a node with SIGKILL and does not restart them, as if the host were lost. */
   z.object({ method: z.literal('hold'), node: z.string() }),
-  /** Starts them again. Resolves when they are ready. */
+  /** Restarts the processes of a held node. Resolves when they are ready. */
   z.object({ method: z.literal('release'), node: z.string() }),
   /** Adds a node. Resolves when its processes are ready. Does nothing if the node exists. */
   z.object({ method: z.literal('addNode'), id: nodeName, rack: nodeName }),
-  /** Stops the processes of a node for good. `deleteData` also deletes its directory. Does nothing if the node does not exist. */
+  /** Stops the processes of a node permanently. `deleteData` also deletes its directory. Does nothing if the node does not exist. */
   z.object({ method: z.literal('removeNode'), id: nodeName, deleteData: z.boolean().default(false) }),
   /** For a backup: copies the database of the cluster's own Temporal server, and takes a snapshot of Postgres. See backup/copy-temporal.ts. */
   z.object({ method: z.literal('copyTemporal') }),
-  /** Archives the log of the database to a backup directory from now on. Without a directory, stops archiving. Restarts Postgres. */
+  /** Starts archiving the database's WAL to a backup directory. Without a directory, stops archiving. Restarts Postgres. */
   z.object({
     method: z.literal('archive'),
     directory: z.string().optional(),
@@ -45,7 +45,7 @@ export const controlRequestSchema = z.discriminatedUnion('method', [
       .positive()
       .default(7 * 86_400_000),
   }),
-  /** For an upgrade: what another launcher needs to take over the cluster (hand-over.ts). It then kills this one. */
+  /** For an upgrade: returns the state that the new launcher needs to take over (hand-over.ts). The new launcher then kills this one. */
   z.object({ method: z.literal('handOver') }),
   /** Stops the cluster. Resolves when everything except the launcher has ended; the launcher exits right after that. */
   z.object({ method: z.literal('stop') }),
@@ -86,9 +86,9 @@ async function answer(line: string, handle: (request: ControlRequest) => Promise
   }
 }
 
-/** A launcher answers `status` from its memory, so on a busy machine too this is ample. */
+/** A launcher answers `status` from memory, so this is ample even on a busy host. */
 const STATUS_MS_MAX = 10_000;
-/** Longer, because a failed health check ends other work, such as a start. */
+/** Longer than STATUS_MS_MAX, because a failed health check aborts other work, such as a start. */
 const HEALTH_CHECK_MS_MAX = 30_000;
 const HEALTH_CHECK_EVERY_MS = 5_000;
 
@@ -115,7 +115,7 @@ async function askStatus(path: string, timeoutMs: number, signal?: AbortSignal):
   const ended = new AbortController();
   const either = signal ? AbortSignal.any([signal, ended.signal]) : ended.signal;
   const timeOut = async (): Promise<never> => {
-    // In steps, so that the time does not count during which this process was suspended too.
+    // Waits in one-second steps, so that time during which this process was itself suspended does not count.
     for (let ms = 0; ms < timeoutMs; ms += 1_000) await delay(1_000, undefined, { signal: either });
     const holder = await lockHolder(layoutOf(dirname(path)).lockFile);
     const pid = holder?.pid ?? 'PID';

@@ -12,8 +12,8 @@ import { removePlacedData } from './postgres-place.ts';
 import { removeEmpty, removeTree } from './remove-tree.ts';
 
 /**
- * Deletes the data of a stopped cluster, also what is on disks elsewhere. Also deletes the directory itself, unless it has other files, such as those
- * of a project, or is a mount point. @returns the names of these other files. Errors: Leftovers; NotRunning (there never was a cluster).
+ * Deletes the data of a stopped cluster, including disks outside its directory. Also deletes the directory, unless it is a mount point or has other
+ * files, such as those of a project. @returns the names of these other files. Errors: Leftovers; NotRunning (there never was a cluster).
  */
 export async function deleteClusterData(given?: string): Promise<string[]> {
   const layout = layoutOf(clusterDirectory(given));
@@ -23,13 +23,13 @@ export async function deleteClusterData(given?: string): Promise<string[]> {
     if (own.length + others.length === 0) return [];
     throw new ClusterError('NotRunning', `${dir} has no cluster; nothing was deleted`);
   }
-  // Nobody can start the cluster again before everything is gone.
+  // The lock keeps the cluster from starting until everything is deleted.
   const lock = await acquireLock(lockFile);
   if (!lock.acquired) throw new ClusterError('Leftovers', `the cluster in ${dir} is running`);
   for (const node of await readdir(join(dir, 'nodes')).catch(() => [])) await removeNodeData(layout, node);
   const data = own.filter((name) => name !== basename(lockFile));
   for (const name of data.filter((each) => each.startsWith('postgres'))) await removePlacedData(join(dir, name));
-  // The files that show that a cluster was here go last, so that an interrupted deletion can be repeated.
+  // The files that identify a cluster directory are deleted last, so that an interrupted deletion can be repeated.
   const sorted = [...data.filter((name) => !sortEntries([name]).begun), ...data.filter((name) => sortEntries([name]).begun)];
   for (const name of sorted) await removeTree(join(dir, name));
   if (await isOurIgnoreFile(dir)) await rm(join(dir, IGNORE_FILE));
@@ -38,16 +38,16 @@ export async function deleteClusterData(given?: string): Promise<string[]> {
   return others;
 }
 
-/** What a chunk server writes to a disk. The identity goes last, so that an interrupted deletion can be repeated. */
+/** Entries that a chunk server writes to a disk. The identity file is deleted last, so that an interrupted deletion can be repeated. */
 const ON_DISK = ['chunks', 'moving', 'quarantine', 'probe', STORAGE_FILE, IDENTITY_FILE];
 
 /** Deletes everything of one node. Its disks can be outside the cluster's directory (`--disks`). */
 export async function removeNodeData(layout: Layout, node: string): Promise<void> {
   const dataDir = layout.dataOf('pangu-chunk', node);
-  // The disks of a directory that was copied and never started are those of the original.
+  // A copied directory that was never started still refers to the original's disks, which must stay.
   const disks = originalOf(layout) === undefined ? await readRecord(dataDir).catch(() => []) : [];
   for (const { id, path } of disks) {
-    // Another cluster may have been given the same place since then.
+    // The path may have been given to another cluster since then.
     if ((await readIdentity(path).catch(() => undefined))?.id !== id) continue;
     for (const name of ON_DISK) await removeTree(join(path, name));
     await removeEmpty(path);

@@ -1,4 +1,4 @@
-/** Finds out whether a directory is a cluster's own, before a command changes anything in it. */
+/** The entries of a directory, by whether they belong to a cluster. Commands check this before they change anything in it. */
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,13 +10,13 @@ import { isWrittenByHand } from './written-by-hand.ts';
 export interface DirectoryContents {
   /** A cluster was started here, or a start was tried. */
   begun: boolean;
-  /** Names of the cluster's entries. Without our `.gitignore`. */
+  /** Names of the cluster's entries, except its `.gitignore`. */
   own: string[];
-  /** Names of other people's entries. */
+  /** Names of entries that do not belong to the cluster. */
   others: string[];
 }
 
-/** Errors: NotRunning, if it is not a directory. */
+/** Errors: NotRunning, if `dir` is not a directory. */
 export async function contentsOf(dir: string): Promise<DirectoryContents> {
   const names = await readdir(dir).catch((error: NodeJS.ErrnoException): string[] => {
     if (error.code === 'ENOENT') return [];
@@ -33,15 +33,15 @@ export async function contentsOf(dir: string): Promise<DirectoryContents> {
 }
 
 /**
- * Checks that `up` may use a directory: it has a cluster that `up` or `restore` made, or nothing but empty directories, such as mount points.
- * Otherwise nobody could tell later which files belong to the cluster. Errors: BadConfig.
+ * Checks that `up` may use a directory: it has a cluster that `up` or `restore` made, or only empty directories, such as mount points. Otherwise the
+ * cluster's files could not be told from others later. Errors: BadConfig.
  */
 export async function checkUsable(dir: string): Promise<DirectoryContents> {
   const contents = await contentsOf(dir);
   if (isWrittenByHand(dir))
     throw new ClusterError(
       'BadConfig',
-      `${join(dir, 'cluster.json')} describes a cluster that was not started with "feitian up", and "up" would replace it. To use that cluster, run the other commands. To start a separate one on this machine, choose another directory with --dir`,
+      `${join(dir, 'cluster.json')} describes a cluster that was not started with "feitian up", and "up" would replace it. To use that cluster, run the other commands. To start a separate one on this host, choose another directory with --dir`,
     );
   if (contents.begun) return contents;
   const doubtful = contents.own.filter((name) => !isMadeBefore(dir, name));
@@ -50,7 +50,7 @@ export async function checkUsable(dir: string): Promise<DirectoryContents> {
   throw new ClusterError('BadConfig', `${dir} has other files, such as ${other}; choose another directory with --dir`);
 }
 
-/** Whether other commands may have made it before the first `up`. But whoever has an issuer's key has another cluster already. */
+/** Whether other commands may have created this entry before the first `up`. A `keys` directory with an issuer's key belongs to another cluster. */
 const isMadeBefore = (dir: string, name: string): boolean =>
   name === 'copies' || (name === 'keys' && !existsSync(join(dir, name, 'issuer.pem')));
 
@@ -63,7 +63,7 @@ async function firstWithFiles(dir: string, names: readonly string[]): Promise<st
 export async function hasFiles(path: string): Promise<boolean> {
   const entries = await readdir(path, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return [];
-    return undefined; // a file, or a directory that only others may read
+    return undefined; // a file, or an unreadable directory
   });
   if (entries === undefined) return true;
   for (const entry of entries) {

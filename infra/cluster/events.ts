@@ -17,7 +17,7 @@ export interface ProcessStatus {
   instance?: string;
   pid?: number;
   state: string;
-  /** Time since it was last ready. */
+  /** Time since the process last became ready. */
   uptimeMs?: number;
   restarts: number;
   /** Address for Kuafu calls. */
@@ -27,8 +27,8 @@ export interface ProcessStatus {
 
 export interface ClusterStatus {
   /**
-   * `unsupervised`: the launcher is dead, but the other processes still run. `elsewhere`: a person wrote `cluster.json`, and the processes run on other
-   * machines or under another supervisor.
+   * `unsupervised`: the launcher is dead, but the other processes still run. `elsewhere`: `cluster.json` was written by hand, and the processes run
+   * on other hosts or under another supervisor.
    */
   state: 'starting' | 'ready' | 'stopping' | 'unsupervised' | 'elsewhere';
   launcherPid: number;

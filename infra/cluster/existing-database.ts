@@ -7,7 +7,7 @@ import { originalOf } from './home-file.ts';
 import type { Layout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 
-/** The controlling master of a cluster writes its mark into the database once a minute. */
+/** A storage mark older than this means that no cluster uses the database: the leading Pangu master rewrites it once a minute. */
 const MARK_MS_MAX = 3 * 60_000;
 /** Time for sessions of commands that have just ended, such as `feitian restore`, to disappear. */
 const SESSIONS_MS_MAX = 1_000;
@@ -21,7 +21,7 @@ export async function checkExistingDatabase(url: string, layout: Layout, shape: 
   const used = await useOf(url);
   if (!used) return;
   const marks = (await findDisks(layout, shape)).flatMap(({ mark }) => mark ?? []);
-  // The disks get their marks within a minute after the first start.
+  // The disks get their storage marks within a minute after the first start.
   const isOurs = marks.length > 0 ? marks.some(({ id }) => id === used.storage) : existsSync(layout.homeFile);
   const original = originalOf(layout);
   if (isOurs && original === undefined) return;
@@ -32,7 +32,7 @@ export async function checkExistingDatabase(url: string, layout: Layout, shape: 
     const whose = original === undefined ? 'another cluster' : `the cluster in ${original}, of which ${layout.dir} is a copy,`;
     throw new ClusterError('BadConfig', `${whose} is using ${database}. Nothing was changed; ${OF_ITS_OWN}`);
   }
-  // Accepting a part, or a restore, has made the database the one of this directory.
+  // An accepted part, or a restore, has assigned the database to this directory.
   if (isOurs || (await readAccepted(layout, shape)).parts.length > 0) return;
   throw new ClusterError(
     'BadConfig',
@@ -41,9 +41,9 @@ export async function checkExistingDatabase(url: string, layout: Layout, shape: 
 }
 
 interface DatabaseUse {
-  /** Id of the storage that it belongs to. */
+  /** Storage id in the database's mark. */
   storage: string;
-  /** Whether a cluster works with it at this moment. */
+  /** Whether a cluster is using the database right now. */
   isInUse: boolean;
 }
 

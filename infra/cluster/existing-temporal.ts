@@ -9,21 +9,21 @@ import { ClusterError } from '../errors.ts';
 const WORKFLOW_QUEUE = 1;
 const OF_ITS_OWN = 'unset TEMPORAL_ADDRESS, TEMPORAL_PROFILE and TEMPORAL_CONFIG_FILE to start a separate Temporal server';
 
-/** A worker asks for tasks at least once a minute, and Temporal lists it for some minutes after it has ended. */
+/** A live worker polls at least once a minute, but Temporal still lists it for some minutes after it has exited. */
 const ASKS_MS_MAX = 90_000;
 
 /**
- * Refuses a Temporal namespace that another cluster uses. Otherwise the two clusters would take each other's jobs, without having the data for
- * them. This usually happens when TEMPORAL_ADDRESS was exported for another command.
+ * Refuses a Temporal namespace that another cluster uses. Otherwise the two clusters would take each other's jobs, without having the data for them.
+ * This usually happens when TEMPORAL_ADDRESS was exported for another command.
  *
- * Workers are identified as `<pid>@<host>`, so it is known whether those of this machine are running. Those of other machines only count when a
- * directory uses this server for the first time: later, they can be the cluster's own, from before a container got its new name.
+ * Workers are identified as `<pid>@<host>`, so local ones can be checked for liveness. Workers on other hosts count only when a directory uses this
+ * server for the first time: later, they can be the cluster's own, from before its container got a new host name.
  *
  * Errors: BadConfig, also when the server does not answer.
  */
 export async function checkExistingTemporal(config: TemporalConfig, { isFirstUse = false } = {}): Promise<void> {
   const { address, namespace } = config;
-  // Loaded here only: see registerSearchAttributes.
+  // Imported lazily, because the Temporal client is slow to load.
   const { connectClient } = await import('../temporal/connect.ts');
   const { connection } = await connectClient(config).catch((cause) => {
     throw new ClusterError('BadConfig', `${messageOf(cause)}; ${OF_ITS_OWN}`, { cause });
@@ -36,7 +36,7 @@ export async function checkExistingTemporal(config: TemporalConfig, { isFirstUse
       const isHere = host === hostname();
       const agoMs = Date.now() - Number(lastAccessTime?.seconds ?? 0) * 1000;
       if (isHere ? !(await processStartTime(Number(pid))) : !isFirstUse || agoMs > ASKS_MS_MAX) continue;
-      const where = isHere ? `of this machine (process ${pid})` : `(worker ${identity})`;
+      const where = isHere ? `on this host (process ${pid})` : `(worker ${identity})`;
       const there = `another cluster ${where} uses namespace ${namespace} at ${address}`;
       throw new ClusterError('BadConfig', `${there}; ${OF_ITS_OWN}, or set TEMPORAL_NAMESPACE to another`);
     }

@@ -1,6 +1,6 @@
 /**
- * Keeps settings that a person has for other servers away from those of a cluster. Libraries read such settings from the environment by themselves.
- * They stay in the environment where programs of the person can need them.
+ * Keeps a user's proxy and Postgres variables, which libraries read from the environment, from affecting connections to the cluster. They stay in the
+ * environment where the user's own programs may need them.
  */
 type Variables = Record<string, string | undefined>;
 
@@ -8,7 +8,7 @@ const PROXY = /^(all|http|https|grpc)_proxy$/i;
 const THIS_MACHINE = ['localhost', '127.0.0.1', '::1'];
 
 /**
- * Programs of this process, and those that it starts, call these hosts and this machine without a web proxy. Does nothing if no proxy is set.
+ * Adds these hosts and localhost to `no_proxy`, for this process and its children. Does nothing if no proxy is set.
  *
  * @param addresses such as `host:port` or `http://host:port`
  */
@@ -16,7 +16,7 @@ export function callDirectly(addresses: readonly string[], env: Variables = proc
   if (!Object.entries(env).some(([name, value]) => PROXY.test(name) && value)) return;
   const listed = ['no_proxy', 'NO_PROXY', 'no_grpc_proxy'].flatMap((name) => env[name]?.split(',') ?? []);
   const hosts = [...listed.map((host) => host.trim()), ...THIS_MACHINE, ...addresses.map(hostOf)].filter((host) => host !== '');
-  // Some programs read only one of the two, and gRPC prefers its own.
+  // Some programs read only one of the two spellings, and gRPC prefers its own variable.
   const all = [...new Set(hosts)].join(',');
   Object.assign(env, { no_proxy: all, NO_PROXY: all, ...(env.no_grpc_proxy ? { no_grpc_proxy: all } : {}) });
 }
@@ -27,7 +27,7 @@ const hostOf = (address: string): string =>
     .replace(/:\d+$/, '')
     .replace(/^\[(.*)\]$/, '$1');
 
-/** For a process whose cluster has a Postgres of its own: PGSSLMODE, PGUSER and the like are for other servers. */
+/** Removes PGSSLMODE, PGUSER and the like. If the cluster runs its own Postgres, they are meant for other servers. */
 export function forgetPostgresSettings(env: Variables = process.env): void {
   for (const name of Object.keys(env)) if (name.startsWith('PG')) delete env[name];
 }

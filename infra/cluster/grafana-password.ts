@@ -1,10 +1,10 @@
 /**
- * The password of Grafana's administrator. Grafana reads the one in its settings only when it creates its database. A database that is older than the setting
- * still has Grafana's own default, `admin`, which everybody knows.
+ * Grafana's well-known default admin password. Grafana applies the configured password only when it creates its database, so an older database still
+ * has this one.
  */
 const DEFAULT = 'admin';
 
-/** Replaces that default by `password`. Leaves a password alone that somebody has chosen in Grafana. @returns what people should know, if anything */
+/** Replaces the default admin password with `password`. Keeps a password that a user has set in Grafana. @returns a note for the user, if any */
 export async function replaceDefaultPassword(url: string, user: string, password: string): Promise<string | undefined> {
   const own = await fetch(`${url}/api/user`, { headers: loginOf(user, password) });
   if (own.ok) return undefined;

@@ -1,6 +1,4 @@
-/**
- * What a launcher tells the one that takes its cluster over, for an upgrade. The two can be of different versions, so this format may only grow.
- */
+/** The state that a launcher hands to its successor during an upgrade. The two can be of different versions, so fields may only be added. */
 import { z } from 'zod';
 import { acquireLock } from '../../services/base/file-lock.ts';
 import { GONE_MS_MAX, sendSignal, untilGone } from '../../services/base/process.ts';
@@ -25,7 +23,7 @@ const processSchema = z.object({
   env: z.record(z.string(), z.string()),
   runAs: z.object({ uid: z.int(), gid: z.int() }).optional(),
   log: z.string(),
-  /** Absent if the launcher finds out by itself that it is ready. */
+  /** Absent if the launcher polls for readiness instead. */
   ready: z.literal('message').optional(),
   stopSignal: signal,
   restartSignal: signal.optional(),
@@ -39,7 +37,7 @@ const handOverSchema = z.object({
   launcher: z.object({ pid: z.int(), startTime: z.string(), command: z.string(), args: z.array(z.string()) }),
   launchId: z.string(),
   shape: z.custom<ClusterShape>((shape) => typeof shape === 'object' && shape !== null),
-  /** The environment of the launcher, which has settings of the cluster. */
+  /** The launcher's environment, which contains settings of the cluster. */
   env: z.record(z.string(), z.string()),
   ports: z.array(z.int()),
   processes: z.array(processSchema),
@@ -48,7 +46,7 @@ export type HandOver = z.output<typeof handOverSchema>;
 type HandedOver = HandOver['processes'][number];
 
 /**
- * Takes the cluster over from the launcher that runs it. That one is killed, because the processes of a killed launcher go on as they are.
+ * Takes the cluster over from its current launcher. Uses SIGKILL, because a killed launcher leaves its processes running.
  *
  * Errors: NotRunning, Leftovers.
  */

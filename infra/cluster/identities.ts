@@ -5,10 +5,9 @@ import { inKeys } from '../security/keys-lock.ts';
 import { adminGrants, grantsOfAll } from '../security/role-grants.ts';
 
 /**
- * The keys of a local cluster: an issuer that all processes trust, and a key pair with a token for each process and for the administrator. They
- * are made at the first start and checked regularly. A token that is past half of its lifetime, is not valid yet, or does not match the rights of
- * its role, is replaced in its file, and its process reloads it. A revoked key is replaced too, and reported; whoever stole the old one cannot use the new
- * one.
+ * The keys of a local cluster: an issuer that all processes trust, and a key pair with a token for each process and for the administrator. They are
+ * made at the first start and checked regularly. A token that is past half of its lifetime, is not valid yet, or does not match the rights of its
+ * role, is replaced in its file, and its process reloads it. A revoked key is replaced too, and reported.
  */
 const TOKEN_TTL_MS = 30 * 86_400_000;
 
@@ -27,7 +26,7 @@ export class Identities {
     this.#onReplaced = onReplaced;
   }
 
-  /** `upgrades`: the administrator keeps the present token until `keepAdmin`, because processes of the version before may not know new rights. */
+  /** With `upgrades`, the administrator's token is unchanged until `ensureAdmin`, because processes of the previous version may not know new rights. */
   static async open(directory: string, cluster: string, onReplaced: OnReplaced, { upgrades = false } = {}): Promise<Identities> {
     const keys = keyDirectory(directory);
     const issuer = await inKeys(directory, () => ensureIssuer(keys, cluster));
@@ -40,7 +39,7 @@ export class Identities {
     await inKeys(this.#keys.path, () => this.#keep(ADMIN, adminGrants(this.#issuer.cluster)));
   }
 
-  /** The security settings of a process. */
+  /** Ensures the key and token of a process, and returns its security settings. */
   async ofProcess(process: string, roles: readonly RoleName[]): Promise<SecurityConfig> {
     const name = `service/${process}`;
     await inKeys(this.#keys.path, () => this.#keep(name, grantsOfAll(roles, this.#issuer.cluster)));

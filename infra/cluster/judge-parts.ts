@@ -1,9 +1,9 @@
 import { type StorageMark, standingOf } from '../../services/pangu/core/storage-mark.ts';
 
 /**
- * Decides whether the database, Nuwa, Temporal and the disks of a cluster belong together. A pure function of what was found at a start. Each
- * part may have been lost, restored from an older copy, or taken from another cluster. Starting anyway would mix files, locks or jobs of two
- * histories.
+ * Decides whether the database, Nuwa, Temporal and the disks of a cluster belong together, by comparing their storage marks (a storage id and a
+ * generation number). A pure function of what was found at a start. Each part may have been lost, restored from an older copy, or taken from another
+ * cluster. Starting anyway would mix files, locks or jobs of two histories.
  */
 export const PARTS = ['postgres', 'nuwa', 'temporal', 'disks'] as const;
 export type PartName = (typeof PARTS)[number];
@@ -28,12 +28,12 @@ export interface FoundParts {
     knownOfSamples: number;
   };
   nuwa: StorageMark | undefined;
-  /** Absent if the cluster uses an external Temporal server, which we do not mark. */
+  /** Absent if the cluster uses an external Temporal server, which gets no storage mark. */
   temporal?: { mark: StorageMark | undefined };
   disks: readonly FoundDisk[];
 }
 
-/** A part that does not match the others, and how this shows. */
+/** A part that does not match the others. `found` describes the evidence. */
 export interface Misfit {
   part: PartName;
   found: string;
@@ -92,5 +92,5 @@ function judgeDisks(disks: readonly FoundDisk[], mark: StorageMark, { confirmed,
 
 const newest = (marks: readonly StorageMark[]): StorageMark => marks.reduce((a, b) => (b.generation > a.generation ? b : a));
 
-/** The generation is increased every minute. */
+/** The generation increases every minute, so minutes are precise enough. */
 const shown = ({ generation, atMs }: StorageMark): string => `generation ${generation} (${new Date(atMs).toISOString().slice(0, 16)}Z)`;

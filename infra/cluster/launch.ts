@@ -35,7 +35,7 @@ export interface StartOptions extends ClusterOptions {
   dir?: string;
   /** Called when a step of the start is done. */
   onStep?: (step: Step) => void;
-  /** Aborting it before the cluster is ready stops everything again. */
+  /** Aborting before the cluster is ready stops everything that was started. */
   signal?: AbortSignal;
   /** Changes to the environment of the launcher; undefined removes a variable. */
   env?: Record<string, string | undefined>;
@@ -45,7 +45,7 @@ export interface ClusterHandle {
   readonly dir: string;
   /** The cluster was already running. */
   readonly wasUp: boolean;
-  /** cluster.json when the cluster was found. Later only the pids in it change. */
+  /** Contents of cluster.json when the handle was created. Only the pids in the file change later. */
   readonly info: ClusterInfo;
   /** Reads cluster.json again. */
   refresh(): Promise<ClusterInfo>;
@@ -60,11 +60,11 @@ export interface ClusterHandle {
   awaitRestart(role: string, of: string | undefined, pid: number): Promise<ProcessStatus>;
   /** Kills all processes and containers of a node with SIGKILL. They stay down until the node is released. */
   holdNode(id: string): Promise<void>;
-  /** Resolves when they are ready again. */
+  /** Restarts the processes of a held node. Resolves when they are ready. */
   releaseNode(id: string): Promise<void>;
   /** Adds a node. Resolves when its processes are ready. The node is kept across `down` and `up`. Errors: BadConfig, StartFailed. */
   addNode(id: string, rack: string): Promise<void>;
-  /** Stops the processes of a node for good, without copying its data elsewhere. @default its directory stays */
+  /** Stops the processes of a node permanently, without copying its data elsewhere. By default its directory stays. */
   removeNode(id: string, options?: { deleteData?: boolean }): Promise<void>;
   /** Stops the cluster and checks that no process is left. Can be called twice. */
   stop(): Promise<void>;
@@ -80,7 +80,7 @@ export async function startCluster(options: StartOptions = {}): Promise<ClusterH
   const shape = shapeOf(name === undefined ? rest : { ...rest, name });
   signal?.throwIfAborted();
   const { others } = await checkUsable(dir);
-  // Not in a directory that has other files: git would then ignore those too.
+  // No `.gitignore` in a directory with other files, because git would ignore those too.
   if (others.length === 0) await keepOutOfGit(dir);
   for (;;) {
     const launcher = await spawnLauncher(dir, { dir, shape }, env);
@@ -94,8 +94,8 @@ export async function startCluster(options: StartOptions = {}): Promise<ClusterH
 }
 
 /**
- * Upgrades the cluster that runs in a directory to the version of this program. `signal` interrupts it. Errors: StartFailed, or the reason of the signal. The
- * cluster then runs the version before again.
+ * Upgrades the cluster that runs in a directory to the version of this program. Errors: StartFailed, or the abort reason of `signal`; the cluster is
+ * then rolled back to the previous version.
  */
 export async function upgradeCluster({ dir: given, onStep, signal }: Pick<StartOptions, 'dir' | 'onStep' | 'signal'>): Promise<void> {
   const dir = clusterDirectory(given);
@@ -108,7 +108,7 @@ export async function upgradeCluster({ dir: given, onStep, signal }: Pick<StartO
   }
 }
 
-/** Waits until the launcher of the version before has taken the cluster over again. */
+/** Waits until a launcher of the previous version has taken the cluster over again. */
 async function untilLauncherAnswers(dir: string): Promise<void> {
   for (const untilMs = performance.now() + STOP_MS_MAX; performance.now() < untilMs; await delay(50)) {
     try {
@@ -177,7 +177,7 @@ function handleOf(dir: string, info: ClusterInfo, wasUp: boolean): ClusterHandle
   };
 }
 
-/** Of Temporal's files. The launcher runs in another directory. */
+/** Makes the paths in Temporal's variables absolute, because the launcher runs in another directory. */
 function absolutePaths(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const paths = Object.entries(env).filter(([name, path]) => path && /^TEMPORAL_(CONFIG_FILE|TLS_\w+_PATH)$/.test(name));
   return Object.fromEntries(paths.map(([name, path]) => [name, resolve(path!)]));
@@ -246,7 +246,7 @@ async function diedAtStart(dir: string, code: number | null): Promise<ClusterErr
   return startFailed({ kind: 'failed', step: 'launcher', reason: `it exited (${code ?? 'killed'})`, log, tail });
 }
 
-/** More than a launcher ever needs: four tiers of ten seconds each, and the checks. */
+/** Upper bound for a launcher's shutdown: four stop tiers of ten seconds each, plus the final checks. */
 const STOP_MS_MAX = 60_000;
 
 /**
@@ -275,7 +275,7 @@ async function stopLauncher(controlSocket: string, launcher: ProcessIdentity): P
   const alive = () => isSameProcess(launcher.pid, launcher.startTime);
   const asked = askControl(controlSocket, { method: 'stop' }).catch((error) => {
     if (hasCode(error, 'LauncherHangs')) return void sendSignal(launcher.pid, 'SIGKILL');
-    // The launcher has exited, or does not listen yet. Then the signal has the same effect.
+    // The launcher has exited, or does not listen yet. In the latter case SIGTERM has the same effect as the request.
     if (!hasCode(error, 'NotRunning')) throw error;
     sendSignal(launcher.pid, 'SIGTERM');
   });

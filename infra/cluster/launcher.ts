@@ -1,14 +1,14 @@
 /**
- * The launcher: the background process behind `feitian up`. It starts a cluster, restarts processes that crash, and answers on the control
- * socket. It stops everything on request, on a signal, when the start fails, or when the process that it is attached to dies.
+ * The launcher: the background process behind `feitian up`. It starts a cluster, restarts processes that crash, and answers on the control socket. It
+ * stops everything on request, on a signal, when the start fails, or when the process that it is attached to dies.
  *
  *     starting ──► ready ──► stopping ──► gone
  *         └───────────────────►┘            a step failed, or the process that waits for the start is gone
  *
- * For an upgrade, the launcher of the new version takes the running cluster over from the old one. If a step fails, it brings the old processes back, and a
- * launcher of the old version takes over again.
+ * For an upgrade, the launcher of the new version takes the running cluster over from the old one. If a step fails, it rolls the processes back, and
+ * a launcher of the old version takes over again.
  *
- * If the launcher before was killed, this one adopts its processes (adoption.ts). If that fails, they go on as they were.
+ * If the previous launcher was killed, this one adopts its processes (adoption.ts). If that fails, they keep running unsupervised.
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -54,10 +54,7 @@ import { Upgrade } from './upgrade.ts';
 
 /** How often to check whether tokens need renewal. */
 const RENEW_MS = 60_000;
-/**
- * How often to check the machine's certificate, which is valid for one day. Often, so that a machine that was suspended for longer soon gets a
- * new one.
- */
+/** How often to check the host certificate, which is valid for one day. Short, so that a host that was suspended for longer soon gets a new one. */
 const CERTIFICATE_LOOK_MS = 60_000;
 
 /** How often to write the storage's current generation into Temporal. */
@@ -90,7 +87,7 @@ export async function runLauncher(request: LaunchRequest): Promise<number> {
   return await new Launcher(layout, { ...adoption.record.ready.shape, attached: request.shape.attached }, undefined, adoption).run();
 }
 
-/** The process that started us may have exited; then the message is not needed. */
+/** Sends an event to the parent process, unless it has exited. */
 function tellStarter(event: LauncherEvent): void {
   if (process.connected) process.send?.(event, () => {});
 }
@@ -115,14 +112,14 @@ class Launcher {
   readonly #stopped = deferred();
   #isDownWanted = false;
 
-  /** `before`: from the launcher whose cluster this one takes over. */
+  /** `before`: the state handed over by the previous launcher, in an upgrade. */
   constructor(layout: Layout, shape: ClusterShape, before?: HandOver, adoption?: Adoption) {
     this.#layout = layout;
     this.#shape = shape;
     this.#before = before;
     this.#adoption = adoption;
     for (const port of adoption?.record.ports ?? []) this.#ports.add(port);
-    // The processes of one cluster have the same id, whichever launcher has started them.
+    // All processes of a cluster have the same launch id, whichever launcher started them.
     this.#launchId = before?.launchId ?? adoption?.record.launchId ?? randomUUID();
     Object.assign(process.env, before?.env, { ...(BUILD ? { FEITIAN_BUILD: BUILD } : {}), [LAUNCH_ID_VARIABLE]: this.#launchId });
     // The temporary directory of a shell or a login can be gone when the cluster starts again.
@@ -165,7 +162,7 @@ class Launcher {
 
   #stopOnSignals(): void {
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => this.#stop(`received ${signal}`));
-    // No signal, because that would stop the cluster if the upgrade has just ended.
+    // An upgrade is interrupted by a message, because a signal would stop the cluster if the upgrade had just finished.
     if (this.#upgrade) process.on('message', () => this.#upgrade?.interrupt());
     const onOrphaned = () => {
       if (this.#upgrade) this.#upgrade.interrupt();
@@ -186,7 +183,7 @@ class Launcher {
     }
     const old = upgrade || adoption ? undefined : await readRecord(layout.recordFile);
     if (old) {
-      await rm(layout.clusterFile, { force: true }); // nobody will answer at its addresses
+      await rm(layout.clusterFile, { force: true }); // its addresses are dead
       await this.#step('clean up leftovers', () => clearLeftovers(layout, old));
     }
     const nodes = await readNodes(layout.nodesFile);
@@ -238,7 +235,7 @@ class Launcher {
     const { sql } = cluster.info;
     if (sql)
       Object.assign(sql, {
-        // An adopted process may hang. The launcher must be ready all the same, so that it can start that process again.
+        // Avoids calling adopted processes, which may hang. The launcher must still become ready, so that it can restart them.
         user: adoption?.record.ready.sqlUser ?? (await this.#step('access keys', () => ensureAccessKeys(layout, cluster.info))),
         passwordFile: layout.sqlPasswordFile,
       });
@@ -253,7 +250,7 @@ class Launcher {
     this.#ready.resolve();
   }
 
-  /** Brings the processes of the version before back after a failed upgrade, and hands them over to a launcher of that version, which ends this one. */
+  /** Rolls the processes back after a failed upgrade, and hands them over to a launcher of the previous version, which kills this one. */
   async #goBack(error: unknown): Promise<void> {
     const upgrade = this.#upgrade;
     if (!upgrade || this.#stopping.signal.aborted) throw error;
@@ -271,7 +268,7 @@ class Launcher {
       detached: true,
       stdio: ['ignore', 'inherit', 'inherit'],
     });
-    // If it could not take over, this launcher goes on.
+    // If the other launcher cannot take over, this one keeps supervising.
     launcher.once('error', (error) => this.#log.error({ error }, 'upgrade.no_launcher'));
     launcher.once('close', () => tellStarter({ kind: 'ready' }));
   }
@@ -313,7 +310,7 @@ class Launcher {
     this.#ready.reject(this.#stopping.signal.reason);
   }
 
-  /** Ends this launcher, and leaves the cluster without one, as it was found. @returns the exit code */
+  /** Exits after a failed adoption, and leaves the processes running unsupervised. @returns the exit code */
   async #leaveRunning(control: Server): Promise<number> {
     this.#writeDown();
     control.close();
@@ -348,7 +345,7 @@ class Launcher {
     return clean;
   }
 
-  /** Errors, such as a full disk, must not stop the supervision. The next change writes the files again. */
+  /** Writes `launcher.json` and `cluster.json`. Errors, such as a full disk, must not stop the supervision; the next change writes the files again. */
   #writeDown(): void {
     try {
       writeRecord(this.#layout.recordFile, this.#record());
@@ -442,7 +439,7 @@ class Launcher {
   }
 }
 
-/** Postgres and Temporal are not ours, so a new version need not replace them. */
+/** Tags a process with the build, so that an upgrade replaces it. Postgres and Temporal are third-party programs and need no replacement. */
 const withBuild = (spec: ProcessSpec): ProcessSpec =>
   BUILD === undefined || spec.stopTier === STOP_TIERS.engines ? spec : { ...spec, build: BUILD };
 
@@ -455,6 +452,6 @@ interface Deferred {
 function deferred(): Deferred {
   const settle = {} as Pick<Deferred, 'resolve' | 'reject'>;
   const promise = new Promise<void>((resolve, reject) => Object.assign(settle, { resolve, reject }));
-  promise.catch(() => {}); // avoid an unhandled rejection; those who wait still get the error
+  promise.catch(() => {}); // avoid an unhandled rejection; awaiting callers still get the error
   return { promise, ...settle };
 }

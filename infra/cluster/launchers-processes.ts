@@ -5,7 +5,10 @@ import { askControl } from './control.ts';
 import type { ClusterStatus, ProcessStatus } from './events.ts';
 import { layoutOf } from './layout.ts';
 
-/** Only the launcher kills a process, because only it knows that the pid still means that process. `dir`: of a local cluster. */
+/**
+ * Lets remedies find and kill the processes of the local cluster in `dir`. Kills go through the launcher, because only it knows that a pid has not
+ * been reused.
+ */
 export function launchersProcesses(dir: string | undefined): RemedyServices['supervised'] {
   const find = async (pid: number): Promise<ProcessStatus | undefined> => {
     if (dir === undefined) return undefined;

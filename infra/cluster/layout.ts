@@ -13,7 +13,7 @@ export interface Layout {
   /** Locked by the launcher of this directory. */
   readonly lockFile: string;
   readonly controlSocket: string;
-  /** The nodes, once nodes were added or removed. It then takes precedence over the options of `up`. */
+  /** The list of nodes. Once it exists, it takes precedence over the options of `up`. */
   readonly nodesFile: string;
   /** The Nuwa servers and their ports. Kept as long as the directory exists. */
   readonly nuwaFile: string;
@@ -23,7 +23,7 @@ export interface Layout {
   readonly acceptFile: string;
   /** The path of this directory at the last start. */
   readonly homeFile: string;
-  /** Certificate and key of this machine, in a cluster with TLS. */
+  /** Certificate and key of this host, in a cluster with TLS. */
   readonly machine: { readonly certificateFile: string; readonly keyFile: string };
   readonly logs: string;
   readonly keys: string;
@@ -49,7 +49,7 @@ export interface Layout {
 
 export const DIR_DEFAULT = '.feitian';
 
-/** Everything that a cluster creates in its directory, besides one directory per role. */
+/** All entries that a cluster creates in its directory, including one directory per role. */
 const OWN_ENTRIES: ReadonlySet<string> = new Set([
   ...ROLE_NAMES,
   'accept.json',
@@ -80,7 +80,7 @@ const OWN_ENTRIES: ReadonlySet<string> = new Set([
   'restoring',
   'temporal',
 ]);
-/** Files that exist from the first start of a cluster on, and rarely anywhere else. */
+/** Whether a file identifies a cluster directory: it exists from the first start on, and rarely anywhere else. */
 const isSign = (name: string): boolean => name === 'nuwa.json' || name === 'launcher.json' || /^launcher\.lock(\.|$)/.test(name);
 
 /** The suffix of a file that was being written when its process was killed (private-file.ts). */
@@ -89,7 +89,7 @@ const UNFINISHED = /\.[0-9a-f]{8}$/;
 /** Each new ext4 file system has this directory. It belongs to the file system. */
 export const LOST_AND_FOUND = 'lost+found';
 
-/** Sorts the entries of a directory. `begun`: a cluster was started there; `others`: files that do not belong to a cluster. */
+/** Classifies the entries of a directory. `begun`: a cluster was started there; `others`: files that do not belong to a cluster. */
 export function sortEntries(names: readonly string[]): { begun: boolean; own: string[]; others: string[] } {
   const isOwn = (name: string): boolean =>
     isSign(name) || name.startsWith('postgres.before-') || OWN_ENTRIES.has(name.replace(UNFINISHED, ''));

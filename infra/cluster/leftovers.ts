@@ -23,7 +23,7 @@ import type { Layout } from './layout.ts';
 import { awaitFree } from './ports.ts';
 import type { LauncherRecord } from './record.ts';
 
-/** Time to exit before a process is killed. */
+/** Grace period for a process to exit before it is killed. */
 export const GRACE_MS = 10_000;
 
 export const LAUNCH_ID_VARIABLE = 'FEITIAN_LAUNCH_ID';

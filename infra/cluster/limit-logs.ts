@@ -1,13 +1,13 @@
 /**
- * Keeps all logs of a cluster together below one limit: those of its processes, of services and of jobs.
+ * Keeps the total size of a cluster's logs below one limit: the logs of its processes, of services and of jobs.
  *
  *     logs/oss.log                                       a process writes to it for as long as it runs
  *     nodes/node-1/tubo/services/web/logs/web.log        the same, for an instance of a service
  *     nodes/node-1/tubo/logs/<run>/<task>/3.1.log        an attempt of a job, with the end of a long log in 3.1.log.end/
  *
- * The first two kinds may take half of the limit, each log the same share. The newest part of a longer log moves to `<log>.1`, and the log is emptied. Its
- * process goes on writing to the same file, whoever has started it, and `tail -F` goes on reading. These older parts and the logs of jobs have the other half:
- * if it is full, the oldest go.
+ * The first two kinds get half of the limit, in equal shares. A longer log is rotated by copy and truncate: its tail is copied to `<log>.1`. So its
+ * process keeps writing to the same file, whichever launcher started it, and `tail -F` keeps working. Rotated logs and job logs share the other half;
+ * when it is full, the oldest are deleted.
  */
 import { createReadStream, createWriteStream } from 'node:fs';
 import { lstat, readdir, rm, truncate, writeFile } from 'node:fs/promises';
@@ -26,7 +26,7 @@ interface LogFile {
   changedMs: number;
 }
 
-/** One round. A log can grow beyond its share until the next one. */
+/** Enforces the limit once. A log can grow beyond its share until the next call. */
 export async function limitLogs(dir: string, bytesMax: number = LOGS_BYTES_MAX): Promise<void> {
   const { logs, dataOf } = layoutOf(dir);
   const tubos = (await namesIn(join(dir, 'nodes'))).map((node) => dataOf('tubo', node));
@@ -51,10 +51,10 @@ export async function limitLogs(dir: string, bytesMax: number = LOGS_BYTES_MAX):
   }
 }
 
-/** A log that is shorter takes one block of the disk, as the line does that would replace it. */
+/** Clearing a shorter log frees nothing, because the placeholder line takes one disk block too. */
 const BLOCK_BYTES = 4_096;
 
-/** Frees space on one node: removes the logs of attempts, and the older parts of services' logs, that have not changed since then. @returns their bytes */
+/** Frees space on one node: removes attempt logs and rotated service logs that were last changed before `beforeMs`. @returns the bytes freed */
 export async function clearOldLogs(tubo: string, beforeMs: number): Promise<number> {
   const services = servicesDirectory(tubo);
   const ofServices = await filesIn((await namesIn(services)).map((application) => placesOf(services, application).logs));
@@ -66,7 +66,10 @@ export async function clearOldLogs(tubo: string, beforeMs: number): Promise<numb
   return [...older, ...ofJobs].reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** Lines that are written between the copy and the end are lost: those of about a millisecond. If the disk is full, the copy is lost too. */
+/**
+ * Copies the tail to `<log>.1` and truncates the log. Lines written in between, about a millisecond's worth, are lost. If the disk is full, the copy
+ * is lost too.
+ */
 async function moveAside(log: string, bytesMax: number): Promise<void> {
   const { size } = await lstat(log);
   const copy = createWriteStream(`${log}.1`, { mode: 0o600 });
@@ -74,7 +77,7 @@ async function moveAside(log: string, bytesMax: number): Promise<void> {
   await truncate(log, 0);
 }
 
-/** Leaves a line, because an attempt without a log is one that printed nothing. */
+/** Leaves a placeholder line, because a missing log would mean that the attempt printed nothing. */
 async function clearAttempt(log: string, because: string): Promise<void> {
   await rm(`${log}.end`, { recursive: true, force: true });
   await writeFile(log, `[this log was removed, because ${because}]\n`);
@@ -98,7 +101,7 @@ async function filesIn(directories: readonly string[], options: { recursive?: bo
   return (await Promise.all(paths.flat().map(fileAt))).flat();
 }
 
-/** Nothing for a directory, for a link, and for a file that was removed meanwhile. */
+/** Returns an empty list for a directory, a link, or a file that was removed meanwhile. */
 async function fileAt(path: string): Promise<LogFile[]> {
   const found = await lstat(path).catch(() => undefined);
   return found?.isFile() ? [{ path, bytes: found.size, changedMs: found.mtimeMs }] : [];

@@ -30,7 +30,7 @@ export type Monitoring = { [Program in MonitoringProgram]?: string };
 export interface Watched {
   /** `host:port` of Shennong's HTTP interface. */
   shennong: string;
-  /** From `monitoringPlace`. Shennong needs it before Prometheus starts. */
+  /** URL from `prepareMonitoringProgram`. Shennong needs it before Prometheus starts. */
   prometheus: string;
   temporal: { namespace: string; ui?: string };
   env: Readonly<Record<string, string | undefined>>;

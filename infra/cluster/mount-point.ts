@@ -1,9 +1,12 @@
-/** Directories that may be mount points, such as that of a database on a disk of its own. A mount point cannot be renamed or removed, only what is in it. */
+/**
+ * Helpers for directories that may be mount points, such as a database on its own disk. A mount point cannot be renamed or removed, only its
+ * contents.
+ */
 import { lstat, readdir, readFile, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { LOST_AND_FOUND } from './layout.ts';
 
-/** The entries of a directory, without what a file system makes for itself; none if it does not exist. */
+/** The entries of a directory, except `lost+found`; none if it does not exist. */
 export async function contentsOf(path: string): Promise<string[]> {
   const names = await readdir(path).catch((error: NodeJS.ErrnoException): string[] => {
     if (error.code === 'ENOENT') return [];
@@ -17,7 +20,7 @@ export async function isMountPoint(path: string): Promise<boolean> {
   if (!found?.isDirectory()) return false;
   const real = await realpath(path);
   if (found.dev !== (await stat(dirname(real))).dev) return true;
-  // A directory of the same disk can be mounted too. Only Linux has this list, in which spaces are written as \040.
+  // A bind mount can be on the same device. Only Linux has this list, in which spaces are written as \040.
   const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
   const placeOf = (line: string): string | undefined =>
     line.split(' ')[4]?.replaceAll(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));

@@ -1,4 +1,4 @@
-/** What an upgrade needs to know of the group of Nuwa servers, so that most of them always work. */
+/** Checks of the Nuwa group for a rolling upgrade, which must keep a quorum at all times. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { openIdentity } from '../../services/zhongkui/client.ts';
 import { useCommandTls } from '../cli/ui/machine-tls.ts';
@@ -10,18 +10,18 @@ import type { StartContext } from './start-context.ts';
 
 type Group = Pick<StartContext, 'tls'> & { layout: Pick<Layout, 'nuwaFile' | 'adminKey'> };
 
-/** A server may lack so many log entries and count as one that is back. It gets the last ones while clients write. */
+/** A server counts as caught up if it lags by at most this many log entries. It is always a little behind while clients write. */
 const LAG_MAX = 100;
 const BACK_MS_MAX = 60_000;
 const LOOK_EVERY_MS = 50;
 
-/** The order in which to replace them: each change of the leader delays clients, so there should be only one. */
+/** Orders the servers for replacement with the leader last: each leader change delays clients, so there should be only one. */
 export async function leaderLast(group: Group, servers: readonly NuwaServer[]): Promise<NuwaServer[]> {
   const { leader } = await withGroup(group, (look) => look());
   return [...servers].sort((a, b) => Number(a.id === leader) - Number(b.id === leader));
 }
 
-/** Resolves when the server takes part in the group again. */
+/** Resolves when the server has rejoined the group and caught up. */
 export async function untilBack(group: Group, id: string): Promise<void> {
   await withGroup(group, async (look) => {
     for (const untilMs = performance.now() + BACK_MS_MAX; !isBack(await look(), id); await delay(LOOK_EVERY_MS))

@@ -60,8 +60,8 @@ export async function newNuwaServers(wanted: WantedServers, portFor: PortFor): P
 }
 
 /**
- * The existing servers, with their old ports where possible. Errors: StartFailed if so many would have to move that the group could not learn the
- * new addresses.
+ * The existing servers, with their old ports where possible. Errors: StartFailed if no majority could keep its ports, because the group could not
+ * learn the new addresses.
  */
 export async function settledNuwaServers(
   known: readonly NuwaServer[],

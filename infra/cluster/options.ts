@@ -37,7 +37,7 @@ export const clusterOptionsSchema = z.object({
       ...Object.fromEntries(SHOWN_ENDPOINTS.map(({ name }) => [name, port])),
     })
     .default({}),
-  /** Start those of Prometheus, Alertmanager and Grafana that are on PATH. */
+  /** Start Prometheus, Alertmanager and Grafana, if they are on PATH. */
   monitoring: z.boolean().default(false),
   /** Use TLS between the processes. Cannot be changed later. @default the setting of the existing cluster, or false */
   tls: z.boolean().optional(),
@@ -47,9 +47,9 @@ export const clusterOptionsSchema = z.object({
   storageOnly: z.boolean().default(false),
   /** Jobs must name their submitter. @default false */
   requireSubmitter: z.boolean().default(false),
-  /** Programs of jobs run as users of their own. Needs root. @default false */
+  /** Run the programs of jobs in a sandbox, as separate users. Needs root. @default false */
   fence: z.boolean().default(false),
-  /** Programs on this computer can reach machines at their addresses. Needs root. @default false */
+  /** Let programs on this host reach ECS guests at their own addresses. Needs root. @default false */
   ecsBridge: z.boolean().default(false),
   /** Absolute paths of directories whose files jobs may use. @default none */
   sharedDirectories: z.array(z.string().regex(/^\/[^,]*$/, 'must be an absolute path without a comma')).default([]),
@@ -60,6 +60,7 @@ export const clusterOptionsSchema = z.object({
 });
 export type ClusterOptions = z.input<typeof clusterOptionsSchema>;
 
+/** The resolved options of a local cluster; `clusterOptionsSchema` describes the fields. */
 export interface ClusterShape {
   name: string;
   nodes: { id: string; rack: string }[];
@@ -67,7 +68,7 @@ export interface ClusterShape {
   disks?: number | string[];
   cpuPerNode: number;
   memoryMiBPerNode: number;
-  /** By the names in `clusterOptionsSchema`. */
+  /** Requested ports, by the names in `clusterOptionsSchema`. */
   ports: Readonly<Record<string, number | undefined>>;
   monitoring: boolean;
   tls?: boolean;
@@ -81,7 +82,7 @@ export interface ClusterShape {
   attached: boolean;
 }
 
-/** Errors: BadConfig, with all mistakes. */
+/** Validates the options and fills in the defaults. Errors: BadConfig, which lists all problems. */
 export function shapeOf(options: ClusterOptions): ClusterShape {
   const parsed = clusterOptionsSchema.safeParse(options);
   if (!parsed.success)
@@ -91,7 +92,7 @@ export function shapeOf(options: ClusterOptions): ClusterShape {
   return {
     ...rest,
     nodes: Array.from({ length: nodes }, (_, index) => ({ id: `node-${index + 1}`, rack: rackName(Math.floor((index * racks) / nodes)) })),
-    // All nodes share this machine, so its cores are divided among them, with at least one core per node.
+    // All nodes share this host, so its cores are divided among them, with at least one core per node.
     cpuPerNode: cpuPerNode ?? Math.max(1, Math.round(availableParallelism() / nodes)),
     // Half of the memory. The rest is for the cluster's own processes and for the file cache, which makes reads fast.
     memoryMiBPerNode: memoryMiBPerNode ?? Math.max(512, Math.floor(totalmem() / 2 / nodes / 1_048_576)),

@@ -1,4 +1,4 @@
-/** Decides how each process of a local cluster is started: a pure function of what was found and chosen. The launcher starts them. */
+/** Inputs of the pure functions that decide how each process of a local cluster is started. The launcher then starts them. */
 
 import type { RoleNeeds } from '../../services/roles/contract.ts';
 import type { MachineFiles } from '../../services/zhongkui/client.ts';
@@ -20,7 +20,7 @@ export interface PlanInput {
   nuwaServers: readonly NuwaServer[];
   /** Identity and trusted issuers of each process, by its name. */
   security: ReadonlyMap<string, SecurityConfig>;
-  /** Certificate of the machine, in a cluster with TLS. */
+  /** Host certificate, in a cluster with TLS. */
   tls?: MachineFiles;
   /** Port of each process that runs a single role other than Nuwa, by its name. */
   ports: ReadonlyMap<string, number>;
@@ -61,7 +61,7 @@ export function placesOf(shape: ClusterShape): Place[] {
       const place = { name: role, roles: [role] };
       return roleOf(role).needs.node ? shape.nodes.map((node) => ({ ...place, node })) : [place];
     });
-  // Zhongkui has the key of the certificate authority, and a bridge may be unable to start again. So these get their own processes.
+  // Separate processes: Zhongkui has the key of the certificate authority, and the ECS bridge may be unable to restart.
   const apart: RoleName[] = roles.filter((role) => role === 'zhongkui' || role === 'ecs-bridge');
   const masters = roles.filter((role) => !roleOf(role).needs.node && !apart.includes(role));
   const ofNode = roles.filter((role) => roleOf(role).needs.node);
@@ -72,7 +72,7 @@ export function placesOf(shape: ClusterShape): Place[] {
   ];
 }
 
-/** Whether any of the roles needs this. */
+/** Whether any of the roles has the given dependency. */
 export const needOf = (roles: readonly RoleName[], what: keyof RoleNeeds): boolean => roles.some((role) => roleOf(role).needs[what]);
 
 /** Roles that have tables, and the worker, which makes backups of them. */
@@ -167,7 +167,7 @@ function commonEnv({ env, layout, shape, security, tls }: PlanInput, name: strin
   };
 }
 
-/** Each query that runs has one of them, so that long queries do not hold up small ones. */
+/** Thread pool size of the SQL role. Each running query takes a thread, and long queries must not hold up small ones. */
 const THREADS_OF_SQL = 32;
 
 /** Threads for file operations per disk of a chunk server, so that a slow disk does not block the others. */

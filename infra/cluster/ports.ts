@@ -3,12 +3,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ClusterError } from '../errors.ts';
 
 /**
- * Chooses ports for servers, below the range that systems use for outgoing connections (from 32768 on Linux, 49152 on macOS). A port in that
- * range could be taken by any connection while its server restarts, and a client that connects to a closed port there may even connect to itself.
+ * Chooses ports for servers, below the ephemeral range (from 32768 on Linux, 49152 on macOS). An ephemeral port could be taken by any outgoing
+ * connection while its server restarts, and a client that connects to a closed port there may even connect to itself.
  *
- * Ports are given out in blocks. A port is chosen seconds before its process listens on it, and is unused each time that process restarts. To
- * reserve it, each process that gives out ports keeps the first port of its block open as long as it runs, and others skip that block.
- * Instances of services get ports below this range (services/dayu/agent/ports.ts).
+ * Ports are allocated in blocks. A port is chosen seconds before its process listens on it, and is unused each time that process restarts. To reserve
+ * it, each allocating process keeps the first port of its block open as long as it runs, and other Feitian processes skip that block. Instances of
+ * services get ports below this range (services/dayu/agent/ports.ts).
  */
 const FIRST = 24_000;
 const LAST = 32_000;
@@ -22,7 +22,7 @@ interface Block {
 let block: Promise<Block> | undefined;
 const given = new Set<number>();
 
-/** Returns a free port on 127.0.0.1. Never returns the same port twice in this process, nor one that another process of ours has reserved. */
+/** Returns a free port on 127.0.0.1. Never returns the same port twice in this process, nor one that another Feitian process has reserved. */
 export async function freePort(): Promise<number> {
   for (;;) {
     const mine = (block ??= claimBlock());
@@ -39,7 +39,8 @@ export async function freePort(): Promise<number> {
 }
 
 /**
- * Reserves a port, and its block, for the server that used it before and will listen on it again. @returns false if another process of ours has the block
+ * Reserves a port, and its block, for the server that used it before and will listen on it again. @returns false if another Feitian process has the
+ * block
  */
 export async function keepPort(port: number): Promise<boolean> {
   given.add(port);
@@ -72,7 +73,7 @@ async function claimBlock(): Promise<Block> {
   throw new ClusterError('StartFailed', `no free ports between ${FIRST} and ${LAST}`);
 }
 
-/** The first ports of blocks that this process has reserved, or tries to. */
+/** The first ports of the blocks that this process has reserved or is reserving. */
 const held = new Map<number, Promise<boolean>>();
 
 /** Keeps the port open until this process ends, without keeping the process alive. @returns false if another process has it */
@@ -91,7 +92,7 @@ function holdOpen(port: number): Promise<boolean> {
   return holding;
 }
 
-/** Returns the wanted port. Errors: StartFailed, if it is in use. */
+/** Returns the wanted port, or a free one if none is wanted. Errors: StartFailed, if it is in use. */
 export async function wantedPort(wanted: number | undefined, what: string): Promise<number> {
   if (wanted === undefined) return await freePort();
   if (!(await isUsable(wanted))) throw new ClusterError('StartFailed', `port ${wanted}, wanted for ${what}, is in use`);
@@ -102,7 +103,7 @@ export async function wantedPort(wanted: number | undefined, what: string): Prom
 /** Ports are normally free as soon as their process has ended. */
 const FREE_MS_MAX = 5_000;
 
-/** Waits until a cluster no longer uses its ports. @returns those that are still in use */
+/** Waits until a cluster no longer uses its ports. @returns the ports that are still in use */
 export async function awaitFree(ports: readonly number[]): Promise<number[]> {
   const untilMs = performance.now() + FREE_MS_MAX;
   let left = [...ports];
@@ -114,13 +115,13 @@ export async function awaitFree(ports: readonly number[]): Promise<number[]> {
   }
 }
 
-/** Whether another process of ours has reserved the port. It can do so when the launcher that had reserved it was killed. */
+/** Whether another Feitian process has reserved the port's block, which can happen after our launcher was killed. */
 export async function isTaken(port: number): Promise<boolean> {
   const first = firstOfBlock(port);
   return first !== undefined && !held.has(first) && !(await isFree(first));
 }
 
-/** Reserves the port of an earlier start, if it is usable and no other process of ours has reserved it for a server that is about to start. */
+/** Reserves the port of an earlier start, if it is usable and no other Feitian process has reserved it for a server that is about to start. */
 export async function reusePort(port: number): Promise<boolean> {
   return takenOver.has(port) || (!given.has(port) && (await isFree(port)) && (await keepPort(port)));
 }

@@ -1,15 +1,15 @@
 /**
- * Decides where Postgres's data is stored: normally in the cluster's directory. If the launcher runs as root, Postgres runs as another user,
- * because it refuses to be root. If that user can't reach the directory, for example below /root, the data is in a public place while the cluster
- * runs, and the directory has a symbolic link to it. When the cluster stops, the data is moved back, so the directory of a stopped cluster can be
- * moved or copied as a whole.
+ * Decides where Postgres's data is stored: normally in the cluster's directory. If the launcher runs as root, Postgres runs as another user, because
+ * it refuses to be root. If that user can't reach the directory, for example below /root, the data lives in a public directory while the cluster
+ * runs, behind a symbolic link. When the cluster stops, the data is moved back, so the directory of a stopped cluster can be moved or copied as a
+ * whole.
  *
- * The link remains after a crash, or if the public place is on another file system. Then a file next to the data records its owner: the path and
- * the inode number of the cluster's directory. A moved directory keeps its inode number, a copy gets a new one. A copy of the directory gets a
- * copy of the data. If somebody deleted the cluster's directory by hand, its data is removed when the next cluster creates data in the public
- * place, but only after a week without a start.
+ * The link remains after a crash, or if the public directory is on another file system. Then a file next to the data records its owner: the path and
+ * the inode number of the cluster's directory. A moved directory keeps its inode number, a copy gets a new one. A copy of the directory gets a copy
+ * of the data. If the cluster's directory was deleted by hand, its data is removed when the next cluster creates data in the public directory, but
+ * only after a week without a start.
  *
- * `postgres` may also be a mount point, for a database on a disk of its own. Then it stays, and only its contents are moved.
+ * `postgres` may also be a mount point, for a database on its own disk. Then it stays, and only its contents are moved.
  */
 import {
   chmod,
@@ -67,7 +67,10 @@ export async function placeData(path: string, runAs: UserIds | undefined): Promi
   return target;
 }
 
-/** Moves new data to the path that `placeData` returned. In a mount point, what is there is kept like the old database of a restore. */
+/**
+ * Moves new data to the path that `resolveDataDirectory` returned. The existing contents of a mount point are kept, like the old database of a
+ * restore.
+ */
 export async function putInPlace(made: string, path: string): Promise<void> {
   if (!(await isMountPoint(path))) return await rename(made, path);
   const copy = join(path, 'postgres.new');
@@ -84,7 +87,7 @@ async function likeOf(model: string, path: string): Promise<void> {
   await chmod(path, mode & 0o7777);
 }
 
-/** Called when a cluster has stopped. Moves data from the public place back into the cluster's directory. */
+/** Called when a cluster has stopped. Moves data from the public directory back into the cluster's directory. */
 export async function bringDataHome(path: string): Promise<void> {
   const target = await readlink(path).catch(() => undefined);
   if (target === undefined || !(await isOwnerOf(target, path))) return;
@@ -106,7 +109,7 @@ async function finishComingHome(path: string): Promise<void> {
   await rename(homeward(path), path);
 }
 
-/** `target` is an empty directory that belongs to Postgres's user. */
+/** Moves the data to `target`, an empty directory that belongs to the Postgres user. */
 async function moveOut(path: string, target: string): Promise<void> {
   try {
     await rename(path, target);
@@ -169,7 +172,7 @@ async function isOwnerOf(target: string, path: string): Promise<boolean> {
   return owner === undefined || owner.path === path || (await readlink(owner.path).catch(() => undefined)) !== target;
 }
 
-/** Creates an empty directory for the data. */
+/** Creates an empty data directory below the public directory. */
 async function newPublicPlace(runAs: UserIds | undefined): Promise<string> {
   const home = await publicHome();
   await removeOrphans(home);
@@ -178,7 +181,7 @@ async function newPublicPlace(runAs: UserIds | undefined): Promise<string> {
   return target;
 }
 
-/** Removes data in the public place that the link at `path` points to. Data in the directory itself is not touched. */
+/** Removes the data in the public directory that the link at `path` points to. Data in the cluster's directory is not touched. */
 export async function removePlacedData(path: string): Promise<void> {
   const target = await readlink(path).catch(() => undefined);
   // The link of a copied directory points to the data of the original.
@@ -186,8 +189,8 @@ export async function removePlacedData(path: string): Promise<void> {
 }
 
 /**
- * Renames the data at `from` within its directory. If `from` is a link, the data stays where it is and gets a new link. At every moment one of
- * the two links points to it.
+ * Renames the data at `from` within its directory. If `from` is a link, the data stays where it is and gets a new link. At all times one of the two
+ * links points to it.
  */
 export async function moveData(from: string, to: string): Promise<void> {
   const target = await readlink(from).catch(() => undefined);
@@ -207,12 +210,12 @@ export async function restorePlace(directory: string): Promise<string> {
 }
 
 /**
- * Replaces the data in a mount point by the restored database that lies in it:
+ * Replaces the data in a mount point with the restored database inside it:
  *
  *     <old data>  ──► postgres.leaving  ──► postgres.before-<time>
  *     postgres.restored ──► postgres.entering ──► <new data>
  *
- * Called again after an interruption, it goes on where it was. @returns the directory with the old data, if there was any
+ * Resumes if it is called again after an interruption. @returns the directory with the old data, if there was any
  */
 export async function replaceContents(mount: string, before: string): Promise<string | undefined> {
   const [restored, leaving, entering] = [RESTORED, 'postgres.leaving', 'postgres.entering'].map((name) => join(mount, name)) as [
@@ -254,8 +257,8 @@ export async function finishRestore(directory: string): Promise<void> {
 }
 
 /**
- * Lets other users pass through our own directory, but not list it. The files in it have their own permissions. Directories above it are not ours
- * to change.
+ * Lets other users traverse the cluster's directory, but not list it; its files have their own permissions. Parent directories are never changed.
+ * @returns whether `user` can enter
  */
 async function letIn(directory: string, user: UserIds): Promise<boolean> {
   if (await canEnter(directory, user)) return true;

@@ -17,7 +17,7 @@ const USER = 'feitian';
 const DATABASE = 'feitian';
 const VERSION_FILE = 'PG_VERSION';
 
-/** Postgres settings. The sizes suit a small machine: metadata of some million files, a hundred connections. */
+/** Postgres settings. The sizes suit a small host: metadata of a few million files, a hundred connections. */
 const SETTINGS: Record<string, string> = {
   listen_addresses: '127.0.0.1',
   unix_socket_directories: '',
@@ -26,7 +26,7 @@ const SETTINGS: Record<string, string> = {
   max_connections: '200',
   max_wal_size: '512MB',
   checkpoint_timeout: '15min',
-  // There is no replication, so the log only needs what recovery needs.
+  // There is no replication, so the WAL needs only enough for crash recovery.
   wal_level: 'minimal',
   max_wal_senders: '0',
   max_logical_replication_workers: '0',
@@ -56,7 +56,7 @@ export async function preparePostgres(directory: string): Promise<PostgresHome> 
   return { programs, directory, dataDir, password };
 }
 
-/** Creates the database under another name and renames it, so that an interrupted start does not leave half of one. */
+/** Runs `initdb` in a staging directory and renames the result, so that an interrupted start leaves no partial database. */
 async function initialise({ initdb, runAs }: PostgresPrograms, dataDir: string, password: string): Promise<void> {
   const aside = asideOf(dataDir);
   const [made, passwordFile] = [join(aside, 'data'), join(aside, 'password')];
@@ -147,8 +147,8 @@ export async function awaitPostgres(home: PostgresHome, port: number, signal?: A
 }
 
 /**
- * `archive_timeout` only works while Postgres's checkpointer is awake. At a start, the checkpointer goes to sleep before the log is replayed, for
- * up to `checkpoint_timeout`. A checkpoint wakes it up.
+ * `archive_timeout` only works while Postgres's checkpointer is awake. At a start, the checkpointer goes to sleep before the WAL is replayed, for up
+ * to `checkpoint_timeout`. A checkpoint wakes it up.
  */
 async function wakeArchiving(sql: postgres.Sql): Promise<void> {
   const [mode] = await sql`show archive_mode`;
@@ -161,7 +161,7 @@ const WRONG_PASSWORD = '28P01';
 /** The server is not ready yet: connection refused or closed, or "the database system is starting up". */
 const NOT_YET = ['ECONNREFUSED', 'ECONNRESET', 'CONNECTION_CLOSED', '57P03'];
 
-/** Sends one query to the database of the environment. Errors: BadConfig, with the reason but without the password. */
+/** Checks that the database of FEITIAN_DATABASE_URL answers a query. Errors: BadConfig, with the reason but without the password. */
 export async function checkDatabase(url: string): Promise<void> {
   let shown = url;
   try {
@@ -179,7 +179,7 @@ export async function checkDatabase(url: string): Promise<void> {
 }
 
 function connect(url: string) {
-  // The driver's own delay grows to 20 s.
+  // Disables the driver's reconnect backoff, which grows to 20 s.
   return postgres(url, { max: 1, connect_timeout: 10, backoff: false, onnotice: () => {}, fetch_types: false });
 }
 

@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 
 /**
- * Replaces a file that only its owner can read. Readers see either the old or the new contents, never a mix.
- * Synchronous, so that two changes cannot overtake each other, and a new process is recorded before anything else happens.
+ * Atomically replaces a file that only its owner can read. Synchronous, so that two writes cannot be reordered, and a new process is recorded before
+ * anything else happens.
  */
 export function writePrivateFile(path: string, content: string): void {
   const aside = `${path}.${randomBytes(4).toString('hex')}`;

@@ -17,17 +17,17 @@ export interface ProcessSpec {
   runAs?: UserIds;
   /** The process writes its output directly to this file, so that it keeps working when the launcher dies. */
   log: string;
-  /** How to find out that it is ready: the process sends a message, or this function resolves. */
+  /** Readiness check: the process sends an IPC message, or this function resolves. */
   ready: 'message' | ((signal: AbortSignal) => Promise<void>);
   /** The signal for a clean stop. */
   stopSignal: 'SIGTERM' | 'SIGINT';
-  /** The same, if the process starts again at once. @default stopSignal */
+  /** The signal for a stop that a restart follows at once. @default stopSignal */
   restartSignal?: 'SIGTERM' | 'SIGINT';
   /** Processes with lower numbers are stopped first. */
   stopTier: number;
-  /** When it is replaced, the new process starts before the old one stops. It waits for the port of the old one, so that callers hardly notice. */
+  /** On replacement, start the new process before the old one stops. It waits for the old one's port, so that callers hardly notice. */
   startsBeside?: boolean;
-  /** The build of Feitian that it runs, or that made its settings. Absent for Postgres and Temporal. */
+  /** The Feitian build that the process runs, or that generated its configuration. Absent for Postgres and Temporal. */
   build?: string;
 }
 
@@ -36,15 +36,15 @@ export function processName(role: string, of: string | undefined): string {
   return of ? `${role}/${of}` : role;
 }
 
-/** What a role's process tells the launcher; see cli/commands/run.ts. */
+/** IPC messages from a role's process to the launcher; see cli/commands/run.ts. */
 export type ProcessMessage =
   | { kind: 'ready'; address?: string }
-  /** It only waits for its port, which the process that it replaces still has. */
+  /** The process is only waiting for its predecessor to release the port. */
   | { kind: 'waiting' }
-  /** It was told to stop, and finishes its work. */
+  /** The process was told to stop, and is draining its work. */
   | { kind: 'leaving' };
 
-/** Longest time for a start. A start normally takes seconds, and a minute on a heavily overloaded machine. */
+/** Startup timeout. A start normally takes seconds, and a minute on a heavily overloaded host. */
 const READY_MS_MAX = 300_000;
 
 /** One run of a process, from its start to its end. */
@@ -54,9 +54,9 @@ export interface ProcessRun {
   readonly startTime: string;
   /** Rejects if the process ended before it was ready, or took too long. */
   readonly ready: Promise<{ address?: string }>;
-  /** Resolves when it is ready, or waits for its port. Rejects like `ready`. */
+  /** Resolves when the process is ready, or is waiting for its port. Rejects like `ready`. */
   readonly waiting: Promise<unknown>;
-  /** Resolves when it begins to stop, if it says so. */
+  /** Resolves when the process reports that it has begun to stop. */
   readonly leaving: Promise<unknown>;
   /** Resolves with a description of how it ended. By then the rest of its process group has been killed too. */
   readonly ended: Promise<string>;
@@ -90,7 +90,7 @@ export async function startRun(spec: ProcessSpec): Promise<ProcessRun> {
   return { pid, startTime, ready, waiting, leaving, ended, signal: (signal) => void (pid && !over && sendSignal(pid, signal)) };
 }
 
-/** It is no child of this process, so there is no event when it ends. */
+/** An adopted process is not our child and sends no exit event, so it is polled. */
 const LOOK_EVERY_MS = 200;
 
 /** The run of a process that another launcher has started and that is ready. */

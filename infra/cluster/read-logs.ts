@@ -1,4 +1,4 @@
-/** The logs of a local cluster's processes, as one list by time. */
+/** Reads the logs of a local cluster's processes, merged by time. */
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,15 +6,15 @@ import { join } from 'node:path';
 export interface LogLine {
   /** The name of the log, such as `tubo-node-1`. */
   process: string;
-  /** A line without a time, such as one of a stack trace, has that of the line before. */
+  /** A line without a timestamp, such as in a stack trace, inherits that of the previous line. */
   atMs: number;
   text: string;
 }
 
-/** As pino, Postgres, Temporal, Prometheus and Grafana write it, near the beginning of a line. */
+/** A timestamp near the start of a line, as pino, Postgres, Temporal, Prometheus and Grafana write it. */
 const TIME = /^.{0,60}?(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d(?:\.\d+)?) ?(Z|UTC|GMT|[+-]\d\d:?\d\d)?/;
 
-/** Without a zone that is known here, it is local time. */
+/** A timestamp without a recognised zone is local time. */
 function timeIn(line: string): number | undefined {
   const [, day, clock, zone = ''] = TIME.exec(line) ?? [];
   const ms = Date.parse(`${day}T${clock}${zone.replace(/UTC|GMT/, 'Z')}`);
@@ -24,7 +24,7 @@ function timeIn(line: string): number | undefined {
 export class LogsReader {
   readonly #directory: string;
   readonly #isChosen: (process: string) => boolean;
-  /** By file: how far it was read, and the time of its last line. */
+  /** Read position of each file: its byte offset, and the timestamp of its last line. */
   readonly #places = new Map<string, { offset: number; atMs: number }>();
 
   constructor(directory: string, isChosen: (process: string) => boolean) {
@@ -36,7 +36,7 @@ export class LogsReader {
     return (await readdir(this.#directory)).filter((name) => name.endsWith('.log')).map((name) => name.slice(0, -'.log'.length));
   }
 
-  /** The whole lines that are new since the last call. The first call also reads the parts that were moved aside. */
+  /** Yields the complete lines written since the last call. The first call also reads the rotated logs. */
   async *read(sinceMs: number): AsyncGenerator<LogLine> {
     const endings = this.#places.size === 0 ? ['.log.1', '.log'] : ['.log'];
     const files = (await this.processes())
@@ -57,7 +57,7 @@ export class LogsReader {
     const { size = 0, mtimeMs = 0 } = (await stat(path).catch(() => undefined)) ?? {};
     const place = this.#places.get(name) ?? { offset: mtimeMs < sinceMs ? size : 0, atMs: 0 };
     this.#places.set(name, place);
-    // It was moved aside.
+    // The log was rotated.
     if (size < place.offset) place.offset = 0;
     if (size === place.offset) return;
     let rest: Buffer = Buffer.alloc(0);

@@ -19,7 +19,7 @@ const recordSchema = z.object({
       /** Processes with lower numbers are stopped first. */
       stopTier: z.number().int(),
       address: z.string().optional(),
-      /** By the wall clock. */
+      /** Wall-clock time at which the process became ready. */
       readySinceMs: z.number().optional(),
     }),
   ),

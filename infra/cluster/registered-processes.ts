@@ -1,4 +1,4 @@
-/** The processes of a cluster as Nuwa knows them: each one registers with its metrics. One that has died or hangs is missing after 5 s. */
+/** A process as registered in Nuwa, through its metrics endpoint. A process that has died or hangs disappears after 5 s. */
 import { unless } from '../../services/base/errors.ts';
 import { reachableHost } from '../../services/base/reachable-host.ts';
 import type { RoleConfig } from '../../services/base/role.ts';
@@ -9,11 +9,11 @@ export interface RegisteredProcess {
   roles: string[];
   node?: string | undefined;
   pid?: number | undefined;
-  /** Older versions tell neither. */
+  /** Older versions report neither `host` nor `version`. */
   host?: string | undefined;
   version?: string | undefined;
   sinceMs: number;
-  /** Where its clients reach it, by role, and under `zookeeper`. */
+  /** Client endpoints by role, plus `zookeeper` for Nuwa's ZooKeeper port. */
   addresses: Record<string, { address: string; hasTls: boolean }>;
 }
 

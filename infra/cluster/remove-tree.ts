@@ -3,16 +3,13 @@ import { join } from 'node:path';
 import { inParallel } from '../../services/base/in-parallel.ts';
 import { LOST_AND_FOUND } from './layout.ts';
 
-/** Files of one directory that are removed at once. */
+/** How many files of a directory are removed concurrently. */
 const AT_ONCE = 16;
 
-/** A process that was just killed can still have written a file. */
+/** Retries, because a process that was just killed can still have created a file. */
 const TRIES = 5;
 
-/**
- * Removes a file, or a directory with everything in it. Any directory in it can be a disk of its own: then its mount point stays, empty, with the
- * `lost+found` of its file system. @returns whether the path is gone
- */
+/** Removes a file, or a directory tree. A mount point in the tree is emptied but stays, with its `lost+found`. @returns whether the path is gone */
 export async function removeTree(path: string): Promise<boolean> {
   const found = await lstat(path).catch(() => undefined);
   if (!found?.isDirectory()) {
@@ -26,7 +23,7 @@ export async function removeTree(path: string): Promise<boolean> {
   return false;
 }
 
-/** Removes what is in a directory. @returns whether nothing stayed */
+/** Removes the contents of a directory. @returns whether everything was removed */
 async function emptied(path: string): Promise<boolean> {
   const entries = await readdir(path, { withFileTypes: true });
   const always = (): boolean => true;
@@ -40,7 +37,7 @@ async function emptied(path: string): Promise<boolean> {
   return all;
 }
 
-/** Removes an empty directory, if it is no mount point. @returns whether it is gone */
+/** Removes an empty directory, unless it is a mount point. @returns whether it is gone */
 export async function removeEmpty(path: string): Promise<boolean> {
   try {
     await rmdir(path);

@@ -2,8 +2,8 @@ import { type BackoffOptions, backoffMs } from '../../services/base/backoff.ts';
 import type { Random } from '../../services/base/random.ts';
 
 /**
- * When to restart a process that died. Soon at first, because most crashes are single ones and work is waiting. Then with growing delays, so that
- * a process that crashes at every start does not use up the CPU. After a process was up for a while, the count starts again.
+ * Restart backoff for a process that died. Short at first, because most crashes are isolated and work is waiting. It then grows, so that a crash loop
+ * does not use up the CPU, and resets once the process has been up for a while.
  */
 const RESTART: Required<Pick<BackoffOptions, 'firstMs' | 'maxMs'>> = { firstMs: 200, maxMs: 5_000 };
 const STABLE_MS = 10_000;

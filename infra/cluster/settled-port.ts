@@ -7,8 +7,8 @@ import { writePrivateFile } from './private-file.ts';
 const portsSchema = z.partialRecord(z.string(), z.number().int());
 
 /**
- * Chooses the port of a server that people or their programs use, and remembers it. Without a wanted port, it is the one of the last start if that is free, so
- * that bookmarks and addresses stay right, and an upgrade can leave its users running.
+ * Chooses and remembers the port of a server that users connect to. Unless a port is requested, it reuses the previous one if that is free, so that
+ * bookmarks stay valid and clients can keep running through an upgrade.
  */
 export async function settledPort(file: string, ports: ClusterShape['ports'], server: string, what: string): Promise<number> {
   const last = readPorts(file)[server];
@@ -24,6 +24,6 @@ function readPorts(file: string): Record<string, number | undefined> {
   try {
     return portsSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
   } catch {
-    return {}; // the first start, or a file that somebody has changed: any port will do
+    return {}; // the first start, or an edited file: any port will do
   }
 }

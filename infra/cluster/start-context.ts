@@ -10,7 +10,7 @@ export interface StartContext {
   shape: ClusterShape;
   launchId: string;
   identities: Identities;
-  /** Certificate of this machine, in a cluster with TLS. */
+  /** Host certificate, in a cluster with TLS. */
   tls?: MachineFiles;
   /** All ports that are used, to check after the stop that they are free again. */
   ports: Set<number>;
@@ -19,7 +19,7 @@ export interface StartContext {
   note(name: string, detail: string): void;
   /** The cluster is running already, so its parts are known to belong together. */
   isRunning: boolean;
-  /** `start` replaces running processes. So they start one after the other, each before those that use it. */
+  /** Whether `start` replaces running processes. They then start one at a time, dependencies first. */
   upgrades: boolean;
   /** Starts a process. Resolves when it is ready. */
   start(spec: ProcessSpec): Promise<void>;

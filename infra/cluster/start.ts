@@ -311,7 +311,7 @@ interface StartedTemporal {
 async function startTemporal(context: StartContext, env: Environment): Promise<StartedTemporal> {
   const { layout, shape, ports, step, start, note, isRunning } = context;
   const database = join(layout.dir, 'temporal', 'temporal.db');
-  // Asked before anything is awaited, because the start makes these files.
+  // Checked before any `await`, because the start creates these files.
   const [isNew, hasOwn] = [!existsSync(layout.homeFile), existsSync(database)];
   const existing = await temporalFromEnvironment(process.env, layout.keys);
   if (existing) {
@@ -319,7 +319,7 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
     await step(
       'temporal',
       async () => {
-        // The workers of a cluster that runs are its own.
+        // Skipped for a running cluster, whose own workers poll the namespace.
         if (!isRunning) await checkExistingTemporal(existing, { isFirstUse: isNew || hasOwn });
         await registerSearchAttributes(existing);
       },
@@ -353,7 +353,7 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
     await start({
       role: 'temporal',
       ...(await temporalCommand(cli.path, database, namespace, own, dynamicConfig)),
-      // It asks for both, and does not start if neither /etc/passwd nor the environment has them.
+      // Temporal needs USER and HOME, and does not start if neither /etc/passwd nor the environment has them.
       env: { USER: `${process.getuid!()}`, HOME: layout.dir, ...env },
       log: layout.logOf('temporal'),
       ready: (signal) => awaitTemporal(own, namespace, signal),
@@ -399,13 +399,13 @@ async function makePrivateDirectories(layout: Layout, places: readonly Place[], 
   if (fence) for (const { node } of places) if (node) await openWayToContainers(layout, node.id);
 }
 
-/** A directory that is there already can be a disk, whose new file system is open to everybody. */
+/** An existing empty directory can be a mounted disk, whose new file system is open to everybody. */
 async function makePrivateDirectory(path: string): Promise<void> {
   const made = await mkdir(path, { recursive: true, mode: 0o700 });
   if (made === undefined && !(await hasFiles(path))) await chmod(path, 0o700);
 }
 
-/** Inside a fence, programs are other users. They pass through these directories, but can't list them. */
+/** Sandboxed programs run as other users. They may traverse these directories, but not list them. */
 async function openWayToContainers({ dir, nodeDirectory, dataOf }: Layout, node: string): Promise<void> {
   for (const directory of [dir, join(dir, 'nodes'), nodeDirectory(node), dataOf('tubo', node)]) await chmod(directory, 0o711);
 }

@@ -18,7 +18,7 @@ import { afterDeath } from './restart-policy.ts';
 export type ProcessState = 'waiting' | 'starting' | 'ready' | 'backing-off' | 'held' | 'stopped';
 
 export class SupervisedProcess {
-  /** How it is started the next time. */
+  /** Specification for the next start. */
   spec: ProcessSpec;
   readonly name: string;
   state: ProcessState = 'waiting';
@@ -33,7 +33,7 @@ export class SupervisedProcess {
   readonly #onChange: () => void;
   readonly #waiters = new Set<() => void>();
   #wanted: 'up' | 'held' | 'down' = 'up';
-  /** The run that follows the current one, if it starts already. */
+  /** The successor of the current run, if it has already been started. */
   #next: Promise<ProcessRun> | undefined;
   /** The run that was last told to stop. */
   #leaving: ProcessRun | undefined;
@@ -62,7 +62,7 @@ export class SupervisedProcess {
     if (this.readyAtMs !== undefined) this.readyAtMs -= upMs;
   }
 
-  /** Stops the process cleanly and starts it in another way. Rejects if it then ends before it is ready. */
+  /** Stops the process cleanly and starts it with a new specification. Rejects if it then exits before it is ready. */
   async replace(spec: ProcessSpec, graceMs: number): Promise<void> {
     const { run, spec: before } = this;
     if (spec.startsBeside) {
@@ -71,7 +71,7 @@ export class SupervisedProcess {
       await (await this.#next).waiting;
     }
     this.spec = spec;
-    // A second signal would end it at once.
+    // A second signal would make the process exit at once.
     if (run !== this.#leaving) run?.signal(before.restartSignal ?? before.stopSignal);
     this.#leaving = run;
     const late = setTimeout(() => run?.signal('SIGKILL'), graceMs);
@@ -98,7 +98,7 @@ export class SupervisedProcess {
     await this.until(() => (this.state === 'ready' && this.run !== run) || this.state === 'stopped');
   }
 
-  /** Simulates the loss of its machine: kills the whole process group, which stays down. */
+  /** Simulates the loss of its host: kills the whole process group, which stays down. */
   async hold(): Promise<void> {
     if (!this.#wants('up')) return;
     this.#want('held');

@@ -11,7 +11,7 @@ import { type ProcessRun, type ProcessSpec, processName } from './process-run.ts
 import type { LauncherRecord } from './record.ts';
 import { SupervisedProcess } from './supervised-process.ts';
 
-/** How often to look at the logs. A process that writes 10 MB a second exceeds the limit by 300 MB. */
+/** How often to check the log sizes. A process that writes 10 MB a second exceeds the limit by 300 MB. */
 const LOGS_MS = 30_000;
 
 /** All supervised processes of one cluster. Finds them by role and node, stops them in order, and keeps the cluster's logs below their limit. */
@@ -66,7 +66,7 @@ export class Supervisor {
     return this.removeAll(({ spec }) => spec.role === role, graceMs);
   }
 
-  /** Stops the processes that are meant and removes them from the list. */
+  /** Stops the matching processes and removes them from the list. */
   async removeAll(isMeant: (process: SupervisedProcess) => boolean, graceMs: number): Promise<void> {
     const meant = this.#processes.filter(isMeant);
     await stopInTiers(meant, graceMs);
@@ -124,7 +124,7 @@ export class Supervisor {
     });
   }
 
-  /** What another launcher needs to take over the processes. */
+  /** The state that another launcher needs to take over the processes. */
   handedOver(): HandOver['processes'] {
     return this.#processes.filter(({ run }) => run).map(handedOver);
   }

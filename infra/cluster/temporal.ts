@@ -34,10 +34,10 @@ export const DYNAMIC_CONFIG: Record<string, number> = {
   'history.visibilityProcessorMaxPollHostRPS': 5000,
 };
 
-/** For a cluster whose restore has paused workflows. Temporal calls the feature experimental, so other clusters leave it off. */
+/** Configuration for a cluster whose restore has paused workflows. The feature is experimental in Temporal, so other clusters leave it off. */
 export const WITH_WORKFLOW_PAUSE = { ...DYNAMIC_CONFIG, 'frontend.WorkflowPauseEnabled': true };
 
-/** `synchronous=1`: nothing is lost when the server is killed. A power loss may lose the last moments. */
+/** `synchronous=1`: nothing is lost when the server is killed, but a power loss may lose the latest commits. */
 const PRAGMAS: Record<string, string | number> = { journal_mode: 'wal', synchronous: 1 };
 
 /** Optional flags, which older versions of the CLI don't know. */
@@ -87,13 +87,13 @@ export async function awaitTemporal({ http }: TemporalPorts, namespace: string, 
   }
 }
 
-/** A namespace can store data for its users. This is our key. */
+/** Key of the storage mark in the namespace's custom data. */
 const MARK_KEY = 'feitian-storage';
 
-/** How long histories are kept after their workflows have ended. The development server's default is one day. */
+/** Retention of the histories of closed workflows. The development server's default is one day. */
 const KEPT = `${30 * 86_400}s`;
 
-/** The storage that the server's history belongs to (services/pangu/core/storage-mark.ts). */
+/** Reads the mark of the storage that the server's history belongs to (services/pangu/core/storage-mark.ts). */
 export async function readTemporalMark({ http }: Pick<TemporalPorts, 'http'>, namespace: string): Promise<StorageMark | undefined> {
   const reply = await fetch(`http://127.0.0.1:${http}/cluster/namespaces/${encodeURIComponent(namespace)}`);
   const { namespaceInfo } = (await reply.json()) as { namespaceInfo: { data?: Record<string, string> } };
@@ -101,14 +101,14 @@ export async function readTemporalMark({ http }: Pick<TemporalPorts, 'http'>, na
   return text === undefined ? undefined : storageMarkSchema.parse(JSON.parse(text));
 }
 
-/** The namespace of the cluster that this server belongs to. */
+/** Finds the namespace that has a storage mark, which is the cluster's. */
 export async function markedNamespace({ http }: Pick<TemporalPorts, 'http'>): Promise<string> {
   const reply = await fetch(`http://127.0.0.1:${http}/cluster/namespaces?pageSize=1000`);
   const { namespaces } = (await reply.json()) as { namespaces: { namespaceInfo: { name: string; data?: Record<string, string> } }[] };
   return namespaces.find(({ namespaceInfo }) => namespaceInfo.data?.[MARK_KEY])?.namespaceInfo.name ?? 'default';
 }
 
-/** Writes the mark, and sets how long histories are kept. */
+/** Writes the storage mark, and sets the retention of histories. */
 export async function writeTemporalMark({ http }: Pick<TemporalPorts, 'http'>, namespace: string, mark: StorageMark): Promise<void> {
   const url = `http://127.0.0.1:${http}/cluster/namespaces/${encodeURIComponent(namespace)}/update`;
   const body = JSON.stringify({
@@ -121,7 +121,7 @@ export async function writeTemporalMark({ http }: Pick<TemporalPorts, 'http'>, n
 
 /** Registers our search attributes on an external server. Existing ones stay as they are. */
 export async function registerSearchAttributes(config: TemporalConfig): Promise<void> {
-  // Loaded here only, because loading the Temporal client takes a good part of a second.
+  // Imported lazily, because loading the Temporal client takes a good part of a second.
   const { connectClient } = await import('../temporal/connect.ts');
   const client = await connectClient(config);
   const { namespace } = config;

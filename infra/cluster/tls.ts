@@ -5,13 +5,13 @@ import { ClusterError } from '../errors.ts';
 import type { Layout } from './layout.ts';
 
 /**
- * TLS in a local cluster: its own certificate authority, which runs as a role next to the others, and one certificate for this machine.
+ * TLS in a local cluster: its own certificate authority, which runs as a role, and one certificate for this host.
  *
- * The log of the Nuwa servers contains their addresses including the scheme, so a cluster cannot switch between TCP and TLS. Whether it uses TLS
- * shows from whether its directory has an authority.
+ * Nuwa's log contains the servers' addresses including the scheme, so a cluster cannot switch between TCP and TLS. A cluster uses TLS if its
+ * directory has a certificate authority.
  */
 
-/** Name in the certificate. Together with the addresses, all three ways to call this machine match it. */
+/** Host name in the certificate. With ADDRESSES, it covers all three ways to reach the loopback interface. */
 const MACHINE = 'localhost';
 const ADDRESSES = ['127.0.0.1', '::1'];
 
@@ -27,11 +27,11 @@ export function settleTls(layout: Layout, wanted: boolean | undefined): boolean 
 }
 
 /**
- * Makes sure that this machine has a valid certificate. The processes normally renew it themselves, through the role `zhongkui`. Call this
- * regularly for cases that they miss, for example when the machine was suspended for days.
+ * Ensures that this host has a valid certificate. The processes normally renew it themselves, through the role `zhongkui`. Call this regularly for
+ * cases that they miss, for example when the host was suspended for days.
  */
 export async function certifyMachine({ dataOf, machine: files }: Layout, cluster: string): Promise<void> {
-  // Loaded here only, because it is slow to load and most clusters have no TLS.
+  // Imported lazily, because it is slow to load and most clusters have no TLS.
   const { joinHere } = await import('../security/join-here.ts');
   await joinHere({ directory: dataOf('zhongkui'), cluster, machine: MACHINE, addresses: ADDRESSES, files });
 }

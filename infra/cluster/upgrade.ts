@@ -1,9 +1,8 @@
 /**
- * Replaces the processes of a running cluster by those of this version. If one of them fails, `goBack` replaces them again by those of the version
- * before.
+ * Replaces the processes of a running cluster with those of this version. If one fails, `rollBack` restores the previous version.
  *
- * The launcher plans an upgrade like a start (start.ts), so that new roles and settings are there afterwards. Only what a start would do in the same way
- * goes on running: Postgres and Temporal, unless their programs have changed.
+ * The launcher plans an upgrade like a start (start.ts), so that new roles and settings take effect. Only processes whose command line and build are
+ * unchanged keep running: normally Postgres and Temporal.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../services/base/errors.ts';
@@ -19,9 +18,9 @@ import type { Supervisor } from './supervisor.ts';
 
 export interface UpgradeOptions {
   layout: Layout;
-  /** Certificate of this machine, in a cluster with TLS. */
+  /** Host certificate, in a cluster with TLS. */
   tls?: MachineFiles;
-  /** Has the running processes. */
+  /** Supervisor of the running processes. */
   supervisor: Supervisor;
   log: Logger;
 }
@@ -31,17 +30,17 @@ export class Upgrade {
   readonly #interrupted = new AbortController();
   readonly #interruption: Promise<never>;
   readonly #planned = new Set<string>();
-  /** The newest first. Without `before`, the version before had no such process. */
+  /** Processes replaced so far, newest first. `before` is absent for a process that the previous version lacked. */
   readonly #changed: { name: string; before?: ProcessSpec }[] = [];
 
   constructor(options: UpgradeOptions) {
     this.#options = options;
     const { signal } = this.#interrupted;
     this.#interruption = new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
-    this.#interruption.catch(() => {}); // nobody may be waiting
+    this.#interruption.catch(() => {}); // avoid an unhandled rejection
   }
 
-  /** `start` rejects from now on. */
+  /** Makes current and future calls of `start` reject. */
   interrupt(): void {
     this.#interrupted.abort(new ClusterError('StartFailed', 'the upgrade was interrupted'));
   }
@@ -77,7 +76,7 @@ export class Upgrade {
     await this.#options.supervisor.removeAll(({ name }) => !this.#planned.has(name), GRACE_MS);
   }
 
-  /** Resolves when all changed processes have been started as before. One that fails is started again by its supervision. */
+  /** Resolves when all changed processes have been restarted with their previous specification. The supervisor retries any that fail. */
   async goBack(): Promise<void> {
     const { supervisor, log } = this.#options;
     for (const { name, before } of this.#changed.splice(0)) {

@@ -2,11 +2,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { layoutOf } from './layout.ts';
 
 /**
- * Whether a person wrote the `cluster.json` in a directory, to use a cluster whose processes run elsewhere. No command may replace or delete that
- * file.
+ * Whether the `cluster.json` in a directory was written by hand, to use a cluster whose processes run elsewhere. No command may replace or delete
+ * such a file.
  *
- * A launcher writes `launcher.json` before `cluster.json`, and deletes them in the opposite order. And its `cluster.json` names processes, while one
- * for many machines names none.
+ * A launcher writes `launcher.json` before `cluster.json`, and deletes them in the opposite order. Also, its `cluster.json` lists processes, while
+ * that of a multi-host cluster lists none.
  */
 export function isWrittenByHand(directory: string): boolean {
   const { clusterFile, recordFile } = layoutOf(directory);
@@ -18,6 +18,6 @@ function namesNoProcess(clusterFile: string): boolean {
   try {
     return JSON.parse(readFileSync(clusterFile, 'utf8')).processes.length === 0;
   } catch {
-    return false; // damaged, beside the record of a launcher: it is the launcher's
+    return false; // a damaged file next to a launcher's record is the launcher's
   }
 }

@@ -36,7 +36,7 @@ export async function main(options: DemoOptions): Promise<number> {
       screen.fail(messageOf(error));
       return 1;
     }
-    // After an interruption nobody needs the logs.
+    // The logs are not needed after an interruption.
     const removed = await makeFresh(options.dir).then(
       () => ' and removed',
       () => '',

@@ -61,7 +61,7 @@ export function loadService(resolver: Resolver, address: string, { callers = 4 }
   };
 }
 
-/** Pause between requests, because this is not meant to find the machine's limit. */
+/** Pause between requests, because this is not a stress test. */
 const PAUSE_MS = 20;
 
 function fetchText(url: string, agent: Agent): Promise<string> {

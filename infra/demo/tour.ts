@@ -39,7 +39,7 @@ const NODES_MAX = 3;
 /** Shorter than for a real service, to keep the tour short. */
 const GATE = { healthyWithinMs: 20_000, bakeMs: 1_500 };
 
-/** Web addresses to look at afterwards, by title. */
+/** Web UI addresses to open after the tour, by title. */
 export type Sights = Record<string, string>;
 
 export async function runTour(context: TourContext): Promise<Sights> {

@@ -1,7 +1,4 @@
-/**
- * Counts the words in a stream of bytes, independently of the job, to check the job's result. A word is a maximal run of bytes other than white
- * space.
- */
+/** Counts the words in a stream of bytes, independently of the job, to check the job's result. A word is a maximal run of non-whitespace bytes. */
 export class WordTally {
   words = 0;
   #inWord = false;
