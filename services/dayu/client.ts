@@ -1,4 +1,4 @@
-/** Functions for other services and the command line: packages, the records of volumes, and what the routers read. */
+/** Functions for other services and the command line: packages, volume records, and routing settings. */
 export { ServiceEntry } from './agent/service-entry.ts';
 export { childrenOf, parseSet } from './agent/volume-sets.ts';
 export { Routes } from './master/routes.ts';

@@ -28,7 +28,7 @@ export const DAYU_CODES = [
   'VersionExists', // the version is already registered with other content; a version can't be changed
   'RolloutInProgress', // details.workflowId
   'StartFailed', // an instance could not be started, or ended by itself before it was healthy
-  'NoRoom', // no node has room for an instance
+  'NoRoom', // no node has enough free resources for an instance
   'Unhealthy', // an instance is running, but its health check fails
   'StorageFailed', // Pangu or the node's disk could not read or write
   'DomainTaken', // another application has this host name
@@ -64,8 +64,8 @@ export const rolloutWorkflowId = (application: string, suffix: string): string =
 export const DAYU_SEARCH_ATTRIBUTES = { FeitianApplication: 'KEYWORD', FeitianVersion: 'KEYWORD' } as const;
 
 /**
- * What the routers must know of the applications, as JSON. `/dayu/routes/<application>/shares` has `Shares`, and `/dayu/routes/<application>/scaled` the names of
- * the roles that are scaled by their requests. `/dayu/routes/<application>/ports` has `RouterPorts`.
+ * Routing settings as JSON, below `/dayu/routes/<application>/`: `shares` has `Shares`, `scaled` the names of the roles that are scaled by their
+ * requests, and `ports` has `RouterPorts`.
  */
 export const ROUTES_PATH = '/dayu/routes';
 
@@ -84,7 +84,7 @@ const milliseconds = (defaultMs: number) => z.int().min(1).max(3_600_000).defaul
 export const healthPath = z.string().regex(/^(none|\/[!-~]*)$/, 'must be a path such as /healthz, or "none"');
 const httpSchema = z.strictObject({ port: z.string(), path: z.string().startsWith('/').default('/') });
 
-/** With this header in its answer to a health check, an instance that has `killAfterMs` asks for a longer time, until its next answer. */
+/** Header in a health check response by which an instance extends its `killAfterMs`, until its next response. */
 export const KILL_AFTER_HEADER = 'feitian-kill-after-ms';
 
 /** The health check of an instance. At most one of `http`, `tcp` and `command`. Without any, an instance is healthy while it is running. */
@@ -101,7 +101,7 @@ export const healthSchema = z.strictObject({
   failuresMax: z.int().min(1).max(100).default(2),
   /** A process that has been healthy, and then passes no check for this long, is killed and started again. @default never */
   killAfterMs: z.int().min(1).max(3_600_000).optional(),
-  /** Rollouts judge neither its page `/` nor its answers to the routers. */
+  /** Rollout gates neither request the page `/` nor evaluate the role's responses to the routers. */
   ignoreAnswers: z.literal(true).optional(),
 });
 
@@ -112,7 +112,7 @@ export type Instances = z.output<typeof instancesSchema>;
 export const roleSchema = z.strictObject({
   /** Runs in the release's directory, in its own process group. */
   command: z.array(z.string().min(1)).min(1, 'must name a program'),
-  /** For parts of Feitian, such as databases: `command` has the arguments of the node's own `feitian`, which acts with the key of the node. */
+  /** For parts of Feitian, such as databases: `command` has the arguments for the node's own `feitian`, which uses the node's key. */
   builtIn: z.literal(true).optional(),
   environment: z.record(variable, z.string()).default({}),
   /**
@@ -123,11 +123,11 @@ export const roleSchema = z.strictObject({
     .record(z.string().regex(/^[a-z][a-z0-9_]{0,31}$/, 'must be 1 to 32 lower-case letters, digits and "_"'), z.int().min(0).max(65_535))
     .default({}),
   /**
-   * How many instances the cluster runs, on nodes that Fuxi chooses. Either all roles of an application say this, or none.
-   * Default: one on each target node.
+   * How many instances the cluster runs, on nodes that Fuxi chooses. Set it for all roles of an application or for none. Default: one on each target
+   * node.
    */
   instances: z.int().min(1).max(INSTANCES_MAX).optional(),
-  /** What each instance takes of its node. Jobs do not get it. */
+  /** Resources reserved for each instance, and so unavailable to jobs. */
   resources: z
     .strictObject({
       cpu: z.number().positive().default(0.1),
@@ -202,7 +202,7 @@ export const placementSchema = z.object({
   settled: z.boolean().optional(),
   /** How many instances of each role the node runs. @default one of each */
   instances: instancesSchema.optional(),
-  /** How many of them the node's agent found running when a rollout began. Absent if it was not asked, or did not answer. */
+  /** How many of these instances the node's agent found running when a rollout began. Absent if it was not asked or did not answer. */
   found: z.enum(['all', 'some', 'none']).optional(),
 });
 export type Placement = z.output<typeof placementSchema>;
@@ -236,13 +236,13 @@ export type Shares = z.output<typeof sharesSchema>;
 export const routerPortsSchema = z.record(z.string(), z.int().min(1).max(65_535));
 export type RouterPorts = z.output<typeof routerPortsSchema>;
 
-/** A TCP port that the router on a machine cannot open, for example because another program has it. */
+/** A TCP port that the router on a host cannot open, for example because another program uses it. */
 export const closedPortSchema = z.object({ application: applicationName, port: z.int(), host: z.string(), reason: z.string() });
 export type ClosedPort = z.output<typeof closedPortSchema>;
-/** Each router has a node below it, with a `ClosedPort` as JSON, for each port that it cannot open, as long as that is so. */
+/** While a router cannot open a port, it has a Nuwa node below this path with a `ClosedPort` as JSON. */
 export const CLOSED_PORTS_PATH = '/dayu/closed-ports';
 
-/** The start of the reason of a removal that could not reach every node. */
+/** Prefix of the `reason` of a removal that could not reach every node. */
 export const NOT_REMOVED = 'not removed: ';
 
 export const desiredSchema = z.object({ version: versionName, configuration: z.int() });
@@ -255,21 +255,21 @@ export const applicationSchema = z.object({
   configuration: configurationSchema,
   /** What should run, even if no node runs it now. Absent before its first instances were healthy, and after a removal. */
   desired: desiredSchema.optional(),
-  /** The cluster was restored from a backup, and nobody has started the application since. Nothing starts it automatically. */
+  /** The cluster was restored from a backup and the application has not been started since. Nothing starts it automatically. */
   held: z.boolean().optional(),
   placements: z.array(placementSchema),
-  /** How many instances of each role the cluster should run, if that was changed. */
+  /** Instance counts by role that override those of the descriptor. */
   scale: instancesSchema.optional(),
-  /** Rules by role that change the scale. */
+  /** Autoscaling rules by role. */
   scaling: scalingSchema.optional(),
-  /** All instances were ended on request. The placements say where they start again. */
+  /** All instances were stopped on request. The placements say where they start again. */
   stopped: z.boolean().optional(),
-  /** How the routers split the requests between versions. Absent: by instance. */
+  /** How the routers split the requests between versions. Absent: evenly over all instances. */
   shares: sharesSchema.optional(),
-  /** Host names that lead to it, beside `<application>.<any domain>`. */
+  /** Custom host names of the application, in addition to `<application>.<any domain>`. */
   domains: z.array(domainSchema).optional(),
   routerPorts: routerPortsSchema.optional(),
-  /** Those of `routerPorts` that some router cannot open. */
+  /** The `routerPorts` that some router cannot open. */
   closedPorts: z.array(closedPortSchema).optional(),
   /** The running rollout, or else the last one. */
   rollout: rolloutRecordSchema.optional(),
@@ -285,7 +285,7 @@ export const historyEntrySchema = z.object({
   /** What happened and why. */
   text: z.string(),
   workflowId: z.string().optional(),
-  /** Only for the end of a rollout, as is the configuration that it rolled out. */
+  /** `outcome` and the rolled-out `configuration` are set only for the end of a rollout. */
   outcome: z.enum(ROLLOUT_STATES).exclude(['running']).optional(),
   configuration: z.int().optional(),
 });
@@ -311,13 +311,13 @@ export const rolloutSchema = z.strictObject({
     .optional(),
   /** Changes how many instances of these roles the cluster runs, also in later rollouts. Default: as before, or as the release says. */
   instances: instancesSchema.optional(),
-  /** Starts as many of these instances as have room now, and the others when there is room. Default: without room for all, nothing changes. */
+  /** Starts as many instances as fit now, and the rest when capacity frees up. Default: nothing changes unless all fit. */
   partly: z.literal(true).optional(),
   /** A version of the configuration. Default: the newest. */
   configuration: z.int().min(0).optional(),
-  /** Whether nodes that already run this version start their instances anew, too. */
+  /** Whether to also restart the instances on nodes that already run this version. */
   restart: z.boolean().default(false),
-  /** Ends all instances, and keeps the placements. The next rollout starts them again. `version` is the one that runs. */
+  /** Stops all instances but keeps the placements; the next rollout starts them again. `version` must be the running version. */
   stop: z.literal(true).optional(),
   /** Number of nodes in the first wave; 0 for no canary. */
   canary: z.int().min(0).default(1),
@@ -331,16 +331,16 @@ export const rolloutSchema = z.strictObject({
       healthyWithinMs: milliseconds(30_000),
       /** After each wave, all its instances must stay healthy for this long. */
       bakeMs: z.int().min(0).max(86_400_000).default(10_000),
-      /** A path that new instances must answer with 200 to 299. `none`: no answers are judged. Default: `/` must not answer 5xx. */
+      /** A path that new instances must answer with 200 to 299. `none`: responses are not evaluated. Default: `/` must not answer 5xx. */
       health: healthPath.optional(),
     })
     .prefault({}),
   /**
-   * Shares of the requests that the canary gets, one after the other, each for `gate.bakeMs`. Then the requests go to all instances again. Default: as to every
-   * other instance.
+   * Traffic shares that the canary gets in turn, each for `gate.bakeMs`. Then requests go to all instances again. Default: the canary gets as much as
+   * any other instance.
    */
   traffic: z.array(z.string().regex(PERCENTAGE, 'must be "1%" to "100%"')).min(1).max(100).optional(),
-  /** TCP ports at which the routers lead to a role, also after later rollouts. Null closes one. Default: as before. */
+  /** TCP ports that the routers forward to a role; they persist across rollouts. Null closes one. Default: unchanged. */
   routerPorts: z.record(z.string(), z.int().min(1).max(65_535).nullable()).optional(),
   /** After the canary, wait for the update `approve`. */
   approval: z.boolean().default(false),
@@ -350,7 +350,7 @@ export const rolloutSchema = z.strictObject({
 export type RolloutDocument = z.input<typeof rolloutSchema>;
 export type Rollout = z.output<typeof rolloutSchema>;
 
-/** Stands in place of a version for a node that should no longer run the application. */
+/** Used instead of a version for a node that should no longer run the application. */
 export const NO_VERSION = '(none)';
 
 export const ROLLOUT_PHASES = ['planning', 'rolling', 'baking', 'waiting', 'paused', 'rollingBack', ...ROLLOUT_ENDS] as const;
@@ -411,15 +411,15 @@ export const planFactsSchema = z.object({
   deployment: deploymentSchema,
   /** The deployments of all versions in `placements`, for a rollback. */
   earlier: z.array(deploymentSchema),
-  /** All instances were ended on request. A rollout that fails ends them again. */
+  /** All instances were stopped on request. A rollout that fails stops them again. */
   stopped: z.boolean().optional(),
   /** How many instances of each role the cluster should run. Absent if each target node runs one. */
   wanted: instancesSchema.optional(),
-  /** For an automatic rollout: how often instances have lately failed to start, by node. */
+  /** For an automatic rollout: recent failed starts, by node. */
   failedStarts: z.record(z.string(), z.int()).optional(),
-  /** Where Fuxi has room for them, by node and role. */
+  /** Fuxi's choice of nodes: instance counts by node and role. */
   assignment: z.record(z.string(), instancesSchema).optional(),
-  /** How many instances have no room, by role. */
+  /** Number of instances that fit on no node, by role. */
   missing: instancesSchema.optional(),
 });
 export type PlanFacts = z.output<typeof planFactsSchema>;
@@ -462,14 +462,15 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
       access: { operation: 'write', on: ofApplication },
     }),
     /**
-     * The configuration with which a version returns in a rollback, and what else changes then, for people. Errors: UnknownApplication, UnknownVersion.
+     * Returns the configuration version to use for a rollback to `version`, and a readable list of what else changes. Errors: UnknownApplication,
+     * UnknownVersion.
      */
     prepareRollback: method({
       request: z.object({ application: applicationName, version: versionName, user: z.string() }),
       response: z.object({ configuration: z.int(), changes: z.array(z.string()) }),
       access: { operation: 'run', on: ofApplication },
     }),
-    /** Sets the rules that change how many instances these roles have; null ends one. Errors: UnknownApplication, InvalidRollout. */
+    /** Sets the autoscaling rules of these roles; null removes one. Errors: UnknownApplication, InvalidRollout. */
     setScaling: idempotentMethod({
       request: z.object({ application: applicationName, rules: z.record(z.string(), scalingRuleSchema.nullable()) }),
       response: z.object({ scaling: scalingSchema }),
@@ -506,24 +507,24 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
       access: { operation: 'run', on: ofApplication },
     }),
     /**
-     * Splits the requests between versions, however many instances each has. Without shares, every instance gets as many as the others. A rollout that changes
-     * the version ends the split. Errors: UnknownApplication, UnknownVersion.
+     * Splits the requests between versions, regardless of their instance counts. Empty `shares` spreads requests evenly over all instances. A rollout
+     * that changes the version ends the split. Errors: UnknownApplication, UnknownVersion.
      */
     split: idempotentMethod({
       request: z.object({ application: applicationName, shares: sharesSchema }),
       access: { operation: 'run', on: ofApplication },
     }),
     /**
-     * Removes old releases. Kept are the `keep` newest, those that nodes run, and those of the last two rollouts that succeeded. Errors:
+     * Removes old releases, except the `keep` newest, those that nodes run, and those of the last two successful rollouts. Errors:
      * UnknownApplication, RolloutInProgress.
      */
     removeReleases: method({
       request: z.object({ application: applicationName, keep: z.int().min(1) }),
-      /** `digests`: of the packages that no release needs any more. */
+      /** `digests`: the packages that no release needs any more. */
       response: z.object({ versions: z.array(versionName), digests: z.array(digestSchema) }),
       access: { operation: 'write', on: ofApplication },
     }),
-    /** Sets the host names of an application's own. Errors: UnknownApplication, DomainTaken. */
+    /** Sets an application's custom host names. Errors: UnknownApplication, DomainTaken. */
     setDomains: idempotentMethod({
       request: z.object({ application: applicationName, domains: z.array(domainSchema).max(100) }),
       access: { operation: 'write', on: ofApplication },
@@ -543,7 +544,7 @@ export type InstanceState = (typeof INSTANCE_STATES)[number];
 export const instanceSchema = z.object({
   application: applicationName,
   role: z.string(),
-  /** If the node runs several of the role: 2 for the second one, and so on. */
+  /** If the node runs several instances of the role: 2 for the second one, and so on. */
   number: z.int().optional(),
   node: z.string(),
   version: versionName,
@@ -553,16 +554,19 @@ export const instanceSchema = z.object({
   startedAtMs: z.number(),
   /** Number of automatic restarts. */
   restarts: z.int(),
-  /** Processor time that its processes have used. */
+  /** CPU time that the instance's processes have used. */
   processorSeconds: z.number().optional(),
   /** The problem, if any, with the end of the log. */
   message: z.string().optional(),
-  /** After a gate: how it has answered the routers' requests. */
+  /** Set after a gate: a summary of the instance's responses to the routers. */
   answers: z.string().optional(),
 });
 export type Instance = z.output<typeof instanceSchema>;
 
-/** The bytes of a log up to `end`, from the mark before, were written by these versions, the last of them at `atMs`. Without `atMs`, neither is known. */
+/**
+ * A checkpoint in a log: the bytes from the previous mark up to `end` were written by `versions`, the last byte at `atMs`. Without `atMs`, time and
+ * versions are unknown.
+ */
 export const logMarkSchema = z.object({ end: z.int(), atMs: z.number().optional(), versions: z.array(z.string()) });
 export type LogMark = z.output<typeof logMarkSchema>;
 
@@ -571,7 +575,7 @@ export const dayuAgentService = defineService(DAYU_AGENT_SERVICE, {
   errors: DayuError,
   methods: {
     instances: idempotentMethod({
-      /** `applications`: those that the agent knows it should run. */
+      /** `applications`: the applications that the agent is set to run. */
       response: z.object({ instances: z.array(instanceSchema), applications: z.array(z.string()).optional() }),
       access: { operation: 'read', on: wholeOf('dayu') },
     }),

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** What instances keep, and what they are told in secret. */
+/** Schemas of the volumes and secrets of instances. */
 
 export const variable = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'must be the name of an environment variable');
 

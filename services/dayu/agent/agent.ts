@@ -23,7 +23,7 @@ import { numberIn, roleIn } from '../core/instances.ts';
 import { DAYU_AGENT_METRICS } from '../metrics.ts';
 import { Application } from './application.ts';
 import { Changes } from './changes.ts';
-import { RoleInstance, type Surroundings } from './instance.ts';
+import { type InstanceServices, RoleInstance, type Surroundings } from './instance.ts';
 import { placesOf } from './places.ts';
 import { reportUse } from './report-use.ts';
 import { ServiceEntry } from './service-entry.ts';

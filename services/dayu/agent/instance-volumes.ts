@@ -156,7 +156,7 @@ export class InstanceVolumes {
       }
     }
     if (movedTo === undefined) return;
-    onWait(`orders, because its volume is now on ${movedTo}`);
+    onWait(`a new deployment, because its volume is now on ${movedTo}`);
     await delay(MOVED_MS, undefined, { signal });
   }
 

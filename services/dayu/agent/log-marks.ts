@@ -1,17 +1,17 @@
 /**
- * When the lines of an instance's log were written, and by which version. Processes write straight to their log, so the agent notes each second how long it is:
- * one line of JSON in `<log>.marks`.
+ * Records when, and by which version, the lines of an instance's log were written. Processes write directly to their log, so the agent notes its
+ * length each second as one line of JSON in `<log>.marks`.
  */
 import { appendFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { type LogMark, logMarkSchema } from '../contract.ts';
 
-/** Five hours of a log that grows every second. At twice as many, the older half is forgotten. */
+/** Five hours of a log that grows every second. At twice as many marks, the older half is dropped. */
 const MARKS_KEPT = 18_000;
 
 export class LogMarks {
   readonly #log: string;
   #marks: Promise<LogMark[]>;
-  /** Those that may have written since the last mark. */
+  /** Versions that may have written since the last mark. */
   #versions = new Set<string>();
 
   /** Call this before a process starts. */
@@ -24,7 +24,7 @@ export class LogMarks {
     this.#versions.add(version);
   }
 
-  /** `running`: the versions that can write from now on. Marks that can't be stored stay in memory. @returns all marks */
+  /** Adds a mark. `running`: the versions that can write from now on. Marks that can't be stored stay in memory. @returns all marks */
   mark(running: readonly string[]): Promise<LogMark[]> {
     const versions = [...this.#versions];
     this.#versions = new Set(running);
@@ -33,7 +33,7 @@ export class LogMarks {
       const end = before.at(-1)?.end ?? 0;
       if (size === end) return before;
       const mark = { end: size, atMs: Math.round(mtimeMs), versions };
-      // A shorter log was moved aside.
+      // The log is shorter, so it was rotated.
       if (size < end) return await this.#replace(size > 0 ? [mark] : []);
       if (before.length >= 2 * MARKS_KEPT)
         return await this.#replace([{ end: before[MARKS_KEPT - 1]!.end, versions: [] }, ...before.slice(MARKS_KEPT), mark]);
@@ -65,7 +65,7 @@ export async function readMarks(log: string): Promise<LogMark[]> {
     try {
       return logMarkSchema.parse(JSON.parse(line));
     } catch {
-      return []; // the end of the file, or a line that a crash has cut
+      return []; // the end of the file, or a line truncated by a crash
     }
   });
 }

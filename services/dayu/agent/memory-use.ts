@@ -1,6 +1,6 @@
 import { runningProcesses } from '../../base/running-processes.ts';
 
-/** What the processes of each of these groups use, in MiB. */
+/** Memory use of each process group, in MiB. */
 export async function memoryOfGroups(groups: readonly number[]): Promise<Map<number, number>> {
   const used = new Map(groups.map((group) => [group, 0]));
   if (groups.length === 0) return used;

@@ -5,7 +5,7 @@ import { REQUESTS_PATH, requestsOf } from '../requests-contract.ts';
 
 const LOOK_EVERY_MS = 250;
 
-/** Waits until no router has a request under way at an instance that has left the list. Errors: those of Nuwa. */
+/** Waits until no router has a request in flight to a deregistered instance. Errors: those of Nuwa. */
 export async function untilAnswered(
   nuwa: Pick<NuwaClient, 'list'>,
   instance: { host: string; port: number },

@@ -3,9 +3,9 @@ import { pause } from '../../base/pause.ts';
 
 export interface Patience {
   ms: number;
-  /** Aborts when the node is stopping, so that waits must be shorter. */
+  /** Aborts when the node is shutting down, which shortens the wait. */
   hurry: AbortSignal;
-  /** Time limit from then on. */
+  /** Time limit once `hurry` has aborted. */
   hurriedMs: number;
 }
 

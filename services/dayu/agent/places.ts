@@ -37,7 +37,7 @@ export function placesOf(servicesDirectory: string, application: string): Places
     logs,
     run,
     temporary,
-    // No application has a name with a dot.
+    // Cannot collide with an application, whose name has no dot.
     secretKeyFile: join(servicesDirectory, '.keys', 'secrets'),
     release: (digest) => join(releases, digest),
     log: (role) => join(logs, `${role}.log`),

@@ -15,7 +15,7 @@ export async function choosePorts(wanted: Readonly<Record<string, number>>): Pro
   const chosen: Record<string, number> = {};
   for (const [name, port] of Object.entries(wanted)) {
     if (port !== 0 && !(await isPortFree(port)))
-      throw new DayuError('StartFailed', `port ${port} (${name}) is used by another process on this machine`, { details: { port } });
+      throw new DayuError('StartFailed', `port ${port} (${name}) is used by another process on this host`, { details: { port } });
     chosen[name] = port === 0 ? await anyFree(Object.values(chosen)) : port;
   }
   return chosen;

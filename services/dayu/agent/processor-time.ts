@@ -1,7 +1,7 @@
 import { runningProcesses } from '../../base/running-processes.ts';
 import type { Instance } from '../contract.ts';
 
-/** Adds to each instance on this machine the processor time that its processes have used. */
+/** Adds to each local instance the CPU time that its processes have used. */
 export async function withProcessorTime(instances: readonly Instance[]): Promise<Instance[]> {
   const seconds = await secondsByGroup(new Set(instances.flatMap(({ pid }) => pid ?? [])));
   return instances.map((instance) => {

@@ -1,4 +1,4 @@
-/** Deletes what this node still has of volumes that were removed. Their records in Nuwa stay for this, without a node. */
+/** Deletes this node's directories of removed volumes. For this purpose their records stay in Nuwa, without a `node`. */
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { systemClock } from '../../base/clock.ts';

@@ -4,7 +4,7 @@ import { DAYU_AGENT_METRICS } from '../metrics.ts';
 import { memoryOfGroups } from './memory-use.ts';
 import { withProcessorTime } from './processor-time.ts';
 
-/** Reports the processor time and the memory of each instance. It is measured only when somebody asks. @returns a function that ends it */
+/** Exports the CPU time and memory of each instance as metrics, measured at scrape time. @returns a function that stops it */
 export function reportUse(list: () => readonly Instance[]): () => void {
   const metrics = createMetrics(DAYU_AGENT_METRICS);
   const labelsOf = ({ application, role, number = 1 }: Instance) => ({ application, service: role, number });

@@ -4,10 +4,10 @@ import { inParallel } from '../../base/in-parallel.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import type { Manifest } from '../core/volume-copy.ts';
 
-/** Enough to hide the time that each request takes. */
+/** Concurrency, enough to hide the latency of each request. */
 const AT_ONCE = 8;
 
-/** Writes the files of a copy into a directory, which must not exist. `from`: the directory of the copies in Pangu. */
+/** Restores a volume copy into a directory, which must not exist. `from`: the directory of the copies in Pangu. */
 export async function restoreVolume(options: {
   pangu: PanguClient;
   from: string;
@@ -48,12 +48,12 @@ export async function restoreVolume(options: {
     for (const pack of packs.values()) await pack.then((file) => file.close()).catch(() => {});
   }
   await inParallel(files, AT_ONCE, going, async ({ path, mode, modifiedAtMs }) => {
-    // The middle of the millisecond, because seconds as a number are not exact.
+    // Add half a millisecond, so that floating-point rounding cannot give the previous millisecond.
     const seconds = (modifiedAtMs + 0.5) / 1_000;
     await utimes(join(directory, path), seconds, seconds);
     await chmod(join(directory, path), mode);
   });
-  // Last, so that nothing is written through a link, or into a directory that is read-only.
+  // Links and directory modes come last, so that nothing is written through a link or into a read-only directory.
   for (const entry of manifest.entries) if (entry.kind === 'link') await symlink(entry.target, join(directory, entry.path));
   for (const { path, mode } of directories.reverse()) await chmod(join(directory, path), mode);
   signal.throwIfAborted();

@@ -4,7 +4,7 @@ import { formatBytes } from '../../base/units.ts';
 import { DayuError } from '../contract.ts';
 import type { FoundEntry } from '../core/volume-copy.ts';
 
-/** What an instance on another node can get back within some minutes. */
+/** Size limits that let an instance on another node restore the volume within minutes. */
 export const VOLUME_BYTES_MAX = 8 * 1024 ** 3;
 export const VOLUME_ENTRIES_MAX = 50_000;
 
@@ -25,7 +25,7 @@ export async function scanVolume(directory: string): Promise<FoundEntry[]> {
       if (entry.kind === 'directory') await scan(path, (await unlessGone(readdir(join(directory, path)))) ?? []);
     }
   };
-  // If the volume itself is gone, so may be its disk. That is an error: a copy without files would replace the last good one.
+  // A missing volume directory may mean a lost disk. It must fail, or an empty copy would replace the last good one.
   await scan('', await readdir(directory));
   return entries;
 }
@@ -42,7 +42,7 @@ async function describe(file: string, path: string): Promise<FoundEntry | undefi
   return { kind: 'file', path, mode, bytes: found.size, modifiedAtMs: Math.floor(found.mtimeMs), changedAtMs: found.ctimeMs };
 }
 
-/** A service may remove files while they are looked at. @returns undefined if the file no longer exists */
+/** Tolerates files that the service removes during the scan. @returns undefined if the file no longer exists */
 export async function unlessGone<T>(work: Promise<T>): Promise<T | undefined> {
   try {
     return await work;

@@ -21,7 +21,7 @@ export interface RunningAgent extends DayuAgent {
   readonly address: string;
   /** Stops the instances, which start again with the agent, then unregisters and closes. Safe to call twice. */
   stop(): Promise<void>;
-  /** The same, but leaves the instances running. The next agent adopts them. */
+  /** Like `stop`, but leaves the instances running for the next agent to adopt. */
   letGo(): Promise<void>;
 }
 

@@ -13,7 +13,6 @@ import { leaveEntry, takeEntryBack } from './left-entries.ts';
 export interface EntryOptions {
   nuwa: Pick<NuwaClient, 'register' | 'get' | 'transact'>;
   service: string;
-  /** The name of the instance. */
   name: string;
   onChange(): void;
   /** Aborts when the agent stops: no more retries. Remaining entries are deleted with the agent's session. */
@@ -43,19 +42,19 @@ export class ServiceEntry {
     return this.#work();
   }
 
-  /** Resolves when the instance is no longer registered. `isEnding`: callers learn before that it is about to end, and finishes what it has. */
+  /** Resolves when the instance is no longer registered. `isEnding`: first mark the entry as `leaving`, so callers know that it drains. */
   leave({ isEnding = false } = {}): Promise<void> {
     this.#wanted = undefined;
     this.#isEnding = isEnding;
     return this.#work();
   }
 
-  /** Leaves the instance registered for some time after the agent has ended. Errors: those of Nuwa. */
+  /** Keeps the instance registered for a while after the agent has exited. Errors: those of Nuwa. */
   async leaveBehind(): Promise<void> {
     if (!this.#held || !this.isIn) return;
     const { registration } = this.#held;
     await leaveEntry(this.#options.nuwa, registration.path);
-    // This only ends the claim to the path, because the entry there is no longer that of the registration.
+    // This only drops the claim to the path: the registration's own entry has already been replaced.
     await registration.unregister();
   }
 
@@ -99,7 +98,7 @@ export class ServiceEntry {
       return await nuwa.register(service, name, info);
     } catch (error) {
       if (!hasCode(error, 'NodeExists')) throw error;
-      await takeEntryBack(nuwa, `${SERVICES_PATH}/${service}/${name}`); // the previous agent left it
+      await takeEntryBack(nuwa, `${SERVICES_PATH}/${service}/${name}`); // left by the previous agent
       return await nuwa.register(service, name, info);
     }
   }

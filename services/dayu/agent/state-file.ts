@@ -22,7 +22,7 @@ export const instanceRecordSchema = z.object({
   volume: z.int().optional(),
   /** Length of the log when the process was started. */
   logFrom: z.int(),
-  /** The name of its temporary directory. @default the name of the instance */
+  /** Name of the instance's temporary directory. @default the name of the instance */
   tmp: z.string().optional(),
 });
 export type InstanceRecord = z.output<typeof instanceRecordSchema>;
@@ -34,7 +34,7 @@ const stateSchema = z.object({
   previous: digestSchema.optional(),
   /** Instances by role. Those of another deployment than the desired one will be stopped. */
   instances: z.record(z.string(), instanceRecordSchema),
-  /** Instances that finish their requests while the next instance of the same name runs. */
+  /** Instances that are draining their requests while their successor of the same name runs. */
   leaving: z.record(z.string(), instanceRecordSchema).optional(),
 });
 export type ApplicationState = z.output<typeof stateSchema>;

@@ -24,12 +24,12 @@ export interface CopierOptions {
   log: Logger;
 }
 
-/** Copies one volume to Pangu at intervals, as long as its instance has it. */
+/** Copies one volume to Pangu periodically, as long as its instance holds it. */
 export class VolumeCopier {
   readonly #options: CopierOptions;
   readonly #loop: Loop;
   readonly #metrics = createMetrics(DAYU_AGENT_METRICS);
-  /** The last copy, as it was recorded. */
+  /** The last copy that was recorded in Nuwa. */
   #last: LastCopy | undefined;
   /** The name of the newest copy, whether it is recorded or not. */
   #name: string | undefined;
@@ -47,7 +47,7 @@ export class VolumeCopier {
     this.#metrics.volumeCopyFailed.remove(this.#options.labels);
   }
 
-  /** Begins when the copy under way has ended. Errors: those of the disk, Pangu and Nuwa; StorageFailed if the volume is too large; why it was lost. */
+  /** Makes a copy, after any running one. Errors: those of the disk, Pangu and Nuwa; StorageFailed if too large; the reason it was lost. */
   copy(signal: AbortSignal): Promise<void> {
     const copying = this.#turn.then(() => this.#copyOrReport(signal));
     this.#turn = copying.catch(() => {});

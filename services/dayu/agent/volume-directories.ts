@@ -1,4 +1,4 @@
-/** The directories of a role's volume sets on this node, by number. Each has a mark beside its volumes, which says which state of the set it is. */
+/** The directories of a role's volume sets on this node, by number. A marker file in each records the set's generation. */
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -7,12 +7,12 @@ import { syncTree } from '../package/sync.ts';
 
 const markSchema = z.object({
   generation: z.int(),
-  /** An instance was using it when this was written, so it may have files that were never copied. */
+  /** An instance was using the set when this was written, so it may have files that were never copied. */
   inUse: z.boolean(),
 });
 export type Mark = z.output<typeof markSchema>;
 
-/** No volume has a name with a dot. */
+/** Cannot collide with a volume, whose name has no dot. */
 const MARK = '.mark.json';
 
 export class VolumeDirectories {
@@ -32,7 +32,7 @@ export class VolumeDirectories {
     await replaceFile(join(this.#of(number), MARK), JSON.stringify(mark));
   }
 
-  /** The path of a volume, which is made if it is missing. */
+  /** Returns the path of a volume, creating its directory if needed. */
   async ensure(number: number, volume: string): Promise<string> {
     const path = this.pathOf(number, volume);
     await mkdir(path, { recursive: true });
@@ -43,7 +43,7 @@ export class VolumeDirectories {
     return join(this.#of(number), volume);
   }
 
-  /** Makes a set whose volumes `fill` writes into a directory. The set is there completely or not at all, even after a power failure. */
+  /** Creates a set's directory atomically, even across a power failure. `fill` writes the volumes into a staging directory. */
   async make(number: number, mark: Mark, fill: (directory: string) => Promise<void>): Promise<void> {
     const aside = `${this.#of(number)}.new`;
     await rm(aside, { recursive: true, force: true });
@@ -56,7 +56,7 @@ export class VolumeDirectories {
     await syncDirectory(this.#root);
   }
 
-  /** Keeps an outdated directory for people who miss something in it, until there is another one. */
+  /** Renames an outdated directory to `<number>.old` for manual recovery, replacing the previous one. */
   async setAside(number: number, { generation }: Mark): Promise<void> {
     const aside = `${this.#of(number)}.old`;
     await rm(aside, { recursive: true, force: true });
@@ -64,13 +64,13 @@ export class VolumeDirectories {
     if ((await markIn(this.#of(number)))?.generation === generation) await rename(this.#of(number), aside);
   }
 
-  /** Removes older states of a set, also what was set aside. A newer one, which an instance may just have made, stays. @returns whether there were any */
+  /** Removes older generations of a set, including `.old`. Keeps a newer one, which an instance may just have made. @returns whether any existed */
   async removeBefore(number: number, generation: number): Promise<boolean> {
     let isAny = false;
     for (const path of [this.#of(number), `${this.#of(number)}.old`]) {
       const mark = await markIn(path);
       if (!mark || mark.generation >= generation) continue;
-      // Rename the directory at once, because an instance may make another directory meanwhile.
+      // Rename before deleting, because an instance may create a new directory at this path meanwhile.
       await rename(path, `${path}.removed`);
       await rm(`${path}.removed`, { recursive: true, force: true });
       isAny = true;

@@ -1,6 +1,6 @@
 /**
- * Takes a volume set for an instance, by its record in Nuwa (core/volumes.ts says which one). A node counts as up while its Tubo is registered, as it does for the
- * master that replaces lost instances. Each change of a record is conditional, so two instances never have the same set.
+ * Acquires a volume set for an instance through its record in Nuwa; core/volumes.ts chooses the set. A node counts as up while its Tubo is
+ * registered, as for the master that replaces lost instances. Records change only by compare-and-set, so two instances never hold the same set.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../base/errors.ts';
@@ -35,7 +35,7 @@ export interface TakeOptions {
   log: Logger;
 }
 
-/** `isHere`: its newest directory is on this node. Errors: those of Nuwa, the signal's reason. */
+/** `isHere`: the set's newest directory is on this node. Errors: those of Nuwa, the signal's reason. */
 export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldSet; isHere: boolean }> {
   const { nuwa, application, role, node, signal, onWait } = options;
   const look = observer(options);
@@ -62,7 +62,7 @@ export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldS
     try {
       await nuwa.transact(operations);
     } catch (error) {
-      // Another instance was faster, or a node has come or gone.
+      // Another instance was faster, or a node has joined or left.
       if (hasCode(error, 'Conflict', 'BadVersion', 'NodeExists', 'NoNode')) continue;
       throw error;
     }
@@ -70,11 +70,11 @@ export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldS
   }
 }
 
-/** `versions`: of the records, by number. */
+/** Creates a function that reads the facts for `chooseVolumeSet`. `versions`: Nuwa version of each record, by set number. */
 function observer(options: TakeOptions): () => Promise<{ facts: VolumeFacts; versions: Map<number, number> }> {
   const { nuwa, application, role, node, instance, directories } = options;
   const firstSeenMs = new Map<string, number>();
-  /** The clocks of machines may differ, so it is at least the time since the revision was first seen here. */
+  /** Host clocks may differ, so an age is at least the time since this process first saw the revision. */
   const ageMs = (path: string, revision: number, sinceMs: number): number => {
     const key = `${path} ${revision}`;
     const first = firstSeenMs.get(key) ?? performance.now();
@@ -101,10 +101,10 @@ function observer(options: TakeOptions): () => Promise<{ facts: VolumeFacts; ver
 
 const numberIn = (path: string): number => Number(path.slice(path.lastIndexOf('/') + 1));
 
-/** `path`: of the record. */
+/** `path`: Nuwa path of the set's record. */
 type HoldOptions = Pick<TakeOptions, 'nuwa' | 'role' | 'node' | 'instance' | 'log'> & { path: string };
 
-/** A set that this instance has, until `lost` aborts. */
+/** A volume set that this instance holds, until `lost` aborts. */
 export class HeldSet {
   readonly number: number;
   readonly generation: number;
@@ -127,7 +127,7 @@ export class HeldSet {
     return this.#lost.signal;
   }
 
-  /** Changes the record if this instance still has the set; otherwise `lost` aborts. */
+  /** Changes the record if this instance still holds the set; otherwise `lost` aborts. */
   async update(change: (set: VolumeSet) => VolumeSet): Promise<void> {
     const { nuwa, path, node, instance } = this.#options;
     const { generation } = this;
@@ -145,18 +145,18 @@ export class HeldSet {
     }
   }
 
-  /** Others may take the set now. */
+  /** Lets other instances take the set. */
   async release(): Promise<void> {
     this.leave();
     await this.update((set) => ({ ...set, inUse: false }));
   }
 
-  /** The set stays with this instance, which will start again with its node. */
+  /** Stops watching the record but keeps the set for this instance, which will start again with its node. */
   leave(): void {
     this.#over.abort();
   }
 
-  /** A follower of Nuwa's leader may still show an older state. Whoever takes or removes a set begins a new generation. */
+  /** Ignores older generations, because a Nuwa follower may be stale. Taking over or removing a set always starts a new generation. */
   #look({ node, generation }: VolumeSet): void {
     if (generation <= this.generation) return;
     const what = node === undefined ? 'was removed' : `was taken over by ${node}`;
@@ -187,7 +187,7 @@ export async function readSet(nuwa: NuwaClient, path: string): Promise<VolumeSet
   }
 }
 
-/** @returns none if there is no such node. */
+/** @returns an empty list if the path does not exist. */
 export async function childrenOf(nuwa: Pick<NuwaClient, 'list'>, path: string): Promise<NuwaNode[]> {
   try {
     return (await nuwa.list(path)).children;

@@ -1,4 +1,4 @@
-/** The part of a gate that judges how new instances answer the routers' requests. A gate that cannot get the reports of all routers fails. */
+/** The part of a rollout gate that evaluates how new instances respond to the routers' requests. It fails without reports from all routers. */
 import { basename } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../base/errors.ts';
@@ -30,7 +30,7 @@ interface Verdict {
 }
 
 interface WatchOptions {
-  /** How long ago the rollout began. Without it, nothing is judged. */
+  /** Time since the rollout began. If undefined, nothing is evaluated. */
   rolloutMs: number | undefined;
   /** Aborts when the bake time is over. */
   baked: AbortSignal;
@@ -76,7 +76,7 @@ export async function watchAnswers(nuwa: Nuwa, all: readonly RoleInstance[], opt
   }
 }
 
-/** `silent`: routers that run and have no report. */
+/** `silent`: running routers that have written no report. */
 async function readReports(nuwa: Nuwa, application: string): Promise<{ reports: InstanceAnswers[]; silent: string[] }> {
   const [routers, written] = await Promise.all([childrenOf(nuwa, ROUTERS_PATH), childrenOf(nuwa, `${ANSWERS_PATH}/${application}`)]);
   const reporting = new Set(written.map(({ path }) => basename(path)));

@@ -1,12 +1,12 @@
 /**
- * Checks the entries of a package. Unpacking must not write outside the target directory, nor create links that lead outside. All entries are checked in
- * order before the first byte is written. The same checks run when a package is created, so that its author sees the problems first.
+ * Checks the entries of a package. Unpacking must not write outside the target directory, nor create links that lead outside. All entries are checked
+ * in order before the first byte is written. The same checks run when a package is created, so that its author sees the problems first.
  *
- *   1. Paths are relative, without `..`, and unique.
- *   2. Every parent of an entry is a directory, so nothing is written through a link.
- *   3. The target of a symbolic link is relative and stays inside. In it, `..` may only come first, because `a/..` may lead anywhere if `a` is a link.
- *   4. A hard link refers to a file that came before it.
- *   5. There are only files, directories and links, and their number and total size are limited.
+ * 1. Paths are relative, without `..`, and unique.
+ * 2. Every parent of an entry is a directory, so nothing is written through a link.
+ * 3. A symbolic link's target is relative and stays inside. `..` may only come first, because `a/..` may lead anywhere if `a` is a link.
+ * 4. A hard link refers to an earlier file.
+ * 5. There are only files, directories and links, and their number and total size are limited.
  */
 import type { Problem } from '../contract.ts';
 

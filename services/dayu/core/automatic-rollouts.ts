@@ -1,6 +1,6 @@
 /**
- * Rollouts that the masters start: to replace lost instances (`after`), or to follow a scaling rule (`by-rule`). The workflow id names the rollout that was the
- * last one when the master decided. So all masters choose the same id, and a decision that another rollout has overtaken can be refused.
+ * Ids of the rollouts that masters start to replace lost instances (`after`) or to follow a scaling rule (`by-rule`). The workflow id includes the
+ * latest rollout at the time of the decision. So all masters choose the same id, and a decision that a newer rollout has made stale can be refused.
  */
 import { type RolloutRecord, rolloutWorkflowId } from '../contract.ts';
 
@@ -13,7 +13,7 @@ const suffixOf = (last: RolloutRecord | undefined): string => (last?.runId ?? 'n
 export const automaticRolloutId = (application: string, kind: 'after' | 'by-rule', last: RolloutRecord | undefined): string =>
   rolloutWorkflowId(application, `${kind}-${suffixOf(last)}`);
 
-/** Also valid in Postgres. */
+/** Also used as a Postgres regular expression. */
 export const AUTOMATIC_ID = /-(after|by-rule)-.{1,8}$/;
 
 export const isAutomatic = ({ workflowId, user }: Run): boolean => user === AUTOMATIC_USER && AUTOMATIC_ID.test(workflowId);

@@ -35,7 +35,7 @@ function roleProblems({ command, health, primary, ports }: RoleDescriptor, at: s
   return problems;
 }
 
-/** Programs of the machine (a name in PATH or an absolute path) are allowed. A relative path must stay inside the package. */
+/** Programs on the host (a name in PATH or an absolute path) are allowed. A relative path must stay inside the package. */
 const isOutside = (program: string): boolean => program.includes('/') && !program.startsWith('/') && leadsOutside(program);
 
 function countsInPart(roles: Descriptor['roles']): Problem[] {

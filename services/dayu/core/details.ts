@@ -43,7 +43,7 @@ export function describeRollout({ version, stop, instances = {} }: Pick<RolloutD
   return `rollout of ${version}${counts.length > 0 ? ` with ${counts.join(' and ')}` : ''}`;
 }
 
-/** Such as ` by alice`. Empty for the user of documents that name none. */
+/** Such as ` by alice`. Empty for the default user. */
 export const byUser = (user: string): string => (user === 'default' ? '' : ` by ${user}`);
 
 export function describeChange(from: string | undefined, to: string): string {

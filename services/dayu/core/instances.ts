@@ -11,7 +11,7 @@ import {
   type RolloutRecord,
 } from '../contract.ts';
 
-/** How many instances of each role the cluster should run. `scale`: what was asked for since. @returns undefined if each target node runs one of each */
+/** How many instances of each role the cluster should run. `scale`: overrides. @returns undefined if each target node runs one of each */
 export function wantedInstances({ roles }: Descriptor, scale: Instances = {}): Instances | undefined {
   const counts = Object.entries(roles).flatMap(([role, { instances }]) =>
     instances === undefined ? [] : [[role, scale[role] ?? instances]],
@@ -59,10 +59,7 @@ export function assertScalable(descriptor: Descriptor, scale: Instances): void {
     throw new DayuError('InvalidRollout', `${name} has no role ${unknown}; its roles are ${Object.keys(roles).join(', ')}`);
 }
 
-/**
- * How much of what a node should run is there. `instances`: those of the application on this node. A process that has ended does not count, one that fails its
- * health checks does.
- */
+/** How many of a placement's instances exist. `instances`: the application's instances on that node. Unhealthy ones count, exited ones don't. */
 export function foundOf(
   { version, instances: counts }: Placement,
   descriptor: Descriptor,
@@ -76,13 +73,13 @@ export function foundOf(
   return isWhole ? 'all' : 'some';
 }
 
-/** What a node gets to end all its instances, and keep the rest. */
+/** The deployment that makes a node stop all instances but keep the release and configuration. */
 export function withoutInstances(deployment: Deployment): Deployment {
   const roles = Object.keys(deployment.release.descriptor.roles);
   return { ...deployment, instances: Object.fromEntries(roles.map((role) => [role, 0])) };
 }
 
-/** Returns what runs now and what it takes, by node. What was stopped takes nothing, and returns to its node if there is room. */
+/** Instance counts and resource use by node. Stopped instances use nothing, and return to their node if it has capacity. */
 export function presentInstances({
   placements,
   earlier,
@@ -98,18 +95,18 @@ export function presentInstances({
   );
 }
 
-/** The names of the instances of a node. The first instance of a role has its name. */
+/** The names of a node's instances: `web`, `web.2`, and so on. */
 export function instanceNames({ roles }: Descriptor, counts: Instances | undefined): string[] {
   return Object.keys(roles).flatMap((role) =>
     Array.from({ length: counts ? (counts[role] ?? 0) : 1 }, (_, i) => (i === 0 ? role : `${role}.${i + 1}`)),
   );
 }
 
-/** As in the names of its log and of its entry in Nuwa. */
+/** An instance's name, as used for its log and its entry in Nuwa. */
 export const instanceName = ({ role, number }: { role: string; number?: number | undefined }): string =>
   number === undefined ? role : `${role}.${number}`;
 
 export const roleIn = (name: string): string => name.split('.', 1)[0]!;
 
-/** What follows the role in the name of an instance. */
+/** The number in an instance's name, such as 2 in `web.2`. */
 export const numberIn = (name: string): number | undefined => (name.includes('.') ? Number(name.slice(name.indexOf('.') + 1)) : undefined);

@@ -1,6 +1,6 @@
 /**
- * Whether new instances answer clearly worse than those that ran when the rollout began. A rollback for nothing costs trust too, so a few requests decide
- * nothing, and a difference must be larger than chance makes it.
+ * Decides whether new instances respond clearly worse than those that ran when the rollout began. A needless rollback costs trust too, so a few
+ * requests decide nothing, and a difference must be statistically significant.
  */
 import type { InstanceAnswers } from '../answers-contract.ts';
 
@@ -28,7 +28,7 @@ function failsMore(now: Counts, before: Counts | undefined): boolean {
   return more > ERRORS.standardErrors * Math.sqrt(share * (1 - share) * (1 / now.requests + 1 / before.requests));
 }
 
-/** The median is that of the instance in the middle, by requests. */
+/** Combines the counts of several instances. The median is the request-weighted median of their medians. */
 function together(all: readonly Counts[]): Counts {
   const requests = all.reduce((sum, each) => sum + each.requests, 0);
   let passed = 0;

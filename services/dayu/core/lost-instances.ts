@@ -5,21 +5,21 @@ import { wantedInstances } from './instances.ts';
 
 /** The master's last attempt to replace the missing instances of an application. */
 export interface Attempt {
-  /** The nodes that were up. */
+  /** Comma-separated ids of the nodes that were up. */
   nodes: string;
   atMs: number;
-  /** How many attempts there were in a row. */
+  /** Number of consecutive attempts. */
   count: number;
 }
 
-/** A node that can't be reached for a moment keeps its instances. */
+/** A node counts as lost after this time, so that a brief outage does not move its instances. */
 export const LOST_MS = 3_000;
 /** The pause after an attempt doubles, because each one locks the application against its owner's rollouts. */
 const RETRY = { firstMs: 5_000, maxMs: 5 * 60_000 };
 
 /**
- * The version and configuration of the instances that must be started, or undefined if none are missing or a person has to decide.
- * `lost`: nodes that are down, or have lost their disk.
+ * The version and configuration of the instances that must be started, or undefined if none are missing or an operator has to decide. `lost`: nodes
+ * that are down, or have lost their disk.
  */
 export function releaseToStart(application: Application, lost: ReadonlySet<string>): Desired | undefined {
   const { placements, releases, scale, desired, stopped, held } = application;
@@ -38,13 +38,13 @@ function chooseRelease({ placements, rollout }: Application, desired: Desired, l
     placement.version === release.version && placement.configuration === release.configuration;
   const live = placements.filter(({ node }) => !lost.has(node));
   const [first] = placements;
-  // A rollout that could not be taken back from a lost node leaves a version there that has not passed its gate.
+  // A rollout that could not be rolled back on a lost node leaves a version there that has not passed its gate.
   const isTrusted = placements.every(({ settled }) => settled !== false) && (live.length > 0 || rollout?.state !== 'failed');
   if (first && isTrusted && placements.every(runs(first))) return { version: first.version, configuration: first.configuration };
   return live.every(runs(desired)) ? desired : undefined;
 }
 
-/** An attempt is repeated after a pause, and at once when nodes come or go. */
+/** An attempt is repeated after a backoff, or at once when nodes join or leave. */
 export function isDue({ rollout }: Application, last: Attempt | undefined, now: Omit<Attempt, 'count'>): boolean {
   if (!last || last.nodes !== now.nodes) return true;
   const pauseMs = Math.min(RETRY.firstMs * 2 ** (last.count - 1), RETRY.maxMs);
@@ -52,12 +52,12 @@ export function isDue({ rollout }: Application, last: Attempt | undefined, now: 
 }
 
 /**
- * Starts what is missing, as far as there is room. Nothing that runs is stopped, so all nodes can change at once. `startMs`: the longest time that a rollout of
- * this version gave its instances to become healthy.
+ * The rollout that starts missing instances, as far as capacity allows. Nothing is stopped, so all nodes can change at once. `startMs`: the longest
+ * time that a rollout of this version gave its instances to become healthy.
  */
 export function replacement({ application, releases }: Application, release: Desired, startMs: number): RolloutDocument {
   const roles = Object.values(releases.find(({ version }) => version === release.version)?.descriptor.roles ?? {});
-  // The last copy of a volume may take some minutes to arrive.
+  // Restoring a volume's last copy may take minutes.
   const healthyWithinMs = Math.max(startMs, roles.some(({ volumes }) => volumes) ? 10 * 60_000 : 30_000);
   const all = { canary: 0, waveSize: '100%', maxUnavailable: '100%', gate: { bakeMs: 0, healthyWithinMs, health: 'none' } };
   return { application, ...release, user: AUTOMATIC_USER, partly: true, ...all };

@@ -12,9 +12,9 @@ export interface ClusterFacts {
   replicasMax: number;
   /** The path of such a file. */
   replicasMaxPath?: string | undefined;
-  /** Their files are only on their nodes. */
+  /** RDS databases. Their files exist only on their nodes, so those cannot leave. */
   databases?: readonly { name: string; nodes: readonly string[] }[];
-  /** Ending their keepers would shut them down. */
+  /** ECS guests (VMs and containers). Removing their node would stop their keeper processes and shut them down. */
   machines?: readonly { name: string; node?: string | undefined }[];
 }
 

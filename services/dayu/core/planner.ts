@@ -1,15 +1,15 @@
 /**
  * The planner decides which nodes are changed and in which order. The workflow that executes the plan makes no such decisions.
  *
- * Racks are failure domains, and a wave never spans several racks. So a bad release in one wave can affect at most one rack, and the next rack starts only
- * when the previous one is done. The canary comes first, in the first rack with nodes to change.
+ * Racks are failure domains, and a wave never spans several racks. So a bad release in one wave can affect at most one rack, and the next rack starts
+ * only when the previous one is done. The canary comes first, in the first rack with nodes to change.
  *
  * Properties of every plan:
- *  1. Each target is in exactly one step, or in `unchanged`.
- *  2. The nodes of a wave are in one rack. There is at least one, and at most `canary` or `waveSize`.
- *  3. Canary waves come before all others and have min(canary, all steps) nodes in total.
- *  4. 1 ≤ maxUnavailable ≤ targets.
- *  5. Of an application with volumes, nodes that need fewer instances change first. The others can then take over the volumes.
+ * 1. Each target is in exactly one step, or in `unchanged`.
+ * 2. The nodes of a wave are in one rack. There is at least one, and at most `canary` or `waveSize`.
+ * 3. Canary waves come before all others and have min(canary, all steps) nodes in total.
+ * 4. 1 ≤ maxUnavailable ≤ targets.
+ * 5. If the application has volumes, nodes that lose instances change first, so that the others can take over the volumes.
  */
 import { DayuError, type Instances, NO_VERSION, type Placement, type PlanFacts, type Rollout, type RolloutPlan } from '../contract.ts';
 import { resolveCount } from './rollout.ts';
@@ -79,7 +79,7 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
   };
 }
 
-/** Nothing new starts, so all nodes of a rack can change at once. A node that is down is left out. It starts its instances when it is back. */
+/** Plans a stop. Nothing starts, so a whole rack changes at once. A node that is down is skipped; it starts its instances when it is back. */
 function planStop({ application, version }: Rollout, { nodes, placements }: PlanFacts): RolloutPlan {
   const there = placements.flatMap((placement) => {
     const node = nodes.find(({ id }) => id === placement.node);
@@ -100,7 +100,7 @@ function planStop({ application, version }: Rollout, { nodes, placements }: Plan
   };
 }
 
-/** The nodes that Fuxi chose. If a node is down, some instances may have no room for now. */
+/** The nodes that Fuxi chose. While a node is down, it is acceptable that some instances fit nowhere. */
 function assignedNodes({ application, targets, partly }: Rollout, { nodes, placements, assignment = {}, missing = {} }: PlanFacts): Node[] {
   if (targets)
     throw new DayuError(

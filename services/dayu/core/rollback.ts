@@ -1,6 +1,6 @@
 /**
- * What a rollback changes besides the code. Plain settings return to what the version ran with, since a new value may be what is wrong. Secrets and addresses
- * stay as they are now: an earlier password may be revoked, and an earlier address leads to a database or service that was replaced.
+ * Decides which variables a rollback restores. Plain settings return to what the version ran with, since a new value may be the fault. Secrets and
+ * URLs keep their current values: an earlier password may be revoked, and an earlier URL may lead to a database or service that was replaced.
  */
 import type { Configuration, Descriptor, Instances } from '../contract.ts';
 import { wantedInstances } from './instances.ts';
@@ -12,11 +12,11 @@ const ADDRESS = /^[a-z][a-z0-9+.:-]*:\/\//i;
 const isKeptIn = ({ values, secrets = {} }: Variables, name: string): boolean =>
   Object.hasOwn(secrets, name) || ADDRESS.test(values[name] ?? '');
 
-/** The secrets and addresses: variables that may lead to a database or another service. */
+/** Names of the secrets and URLs: variables that may lead to a database or another service. */
 export const bindingsIn = (variables: Variables): string[] =>
   Object.keys({ ...variables.values, ...variables.secrets }).filter((name) => isKeptIn(variables, name));
 
-/** The variables for a version that ran with `earlier`. Addresses are those that run, because a rollout may have failed with the newest ones. */
+/** The variables for a rollback to a version that ran with `earlier`. URLs come from `running`, because the newest may have failed a rollout. */
 export function rollbackVariables({ earlier, running, newest }: Record<'earlier' | 'running' | 'newest', Variables>): Variables {
   const { secrets } = newest;
   const isKept = (name: string): boolean => [earlier, running, newest].some((each) => isKeptIn(each, name));
@@ -38,7 +38,7 @@ export function changedVariables(a: Variables, b: Variables): string[] {
     .sort();
 }
 
-/** One line for each variable that changes from `running` to `next`, and for each that does not return to `earlier`. Secrets and addresses are only named. */
+/** One line for each variable that changes from `running` to `next`, or does not return to `earlier`. Hides the values of secrets and URLs. */
 export function describeVariables({ running, earlier, next }: Record<'running' | 'earlier' | 'next', Variables>): string[] {
   const changed = changedVariables(running, next);
   const describe = (name: string): string => {

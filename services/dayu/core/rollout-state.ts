@@ -58,7 +58,7 @@ interface Step {
   /** Number of the wave, starting at 1. */
   wave: number;
   message?: string;
-  /** It failed since the rollout was last started or resumed, so nothing else may start. Resuming clears this, and the step is retried. */
+  /** The step failed since the last start or resume, so nothing else may start. Resuming clears this, and the step is retried. */
   fresh?: boolean;
 }
 
@@ -111,7 +111,7 @@ export class RolloutState {
     this.#wave = wave;
   }
 
-  /** The new version gets only this share of the requests; undefined: as many as its instances get. */
+  /** Records the new version's share of the requests; undefined if it is not limited. */
   limitTraffic(share: string | undefined): void {
     this.#traffic = share;
   }
@@ -125,7 +125,7 @@ export class RolloutState {
     this.#move(node, 'healthy');
   }
 
-  /** Says how the instances of a node that has passed its gate have answered. */
+  /** Records the response statistics of a node that has passed its gate. */
   noteAnswers(node: string, instances: readonly Pick<Instance, 'role' | 'answers'>[]): void {
     const texts = new Set(instances.flatMap(({ role, answers }) => (answers === undefined ? [] : `${role}: ${answers}`)));
     if (texts.size > 0) this.#step(node).message = [...texts].join('. ');
@@ -219,7 +219,7 @@ export class RolloutState {
     return this.#rollout.approval && !this.approved && current?.kind === 'canary' && next?.kind === 'wave';
   }
 
-  /** The shares of the requests that the new version gets after this wave, one after the other. Only the whole canary gets more than the first one. */
+  /** The traffic shares that the new version gets in turn after this wave. Only the last canary wave goes beyond the first share. */
   sharesAfter(wave: number): readonly string[] {
     const { traffic = [] } = this.#rollout;
     const [current, next] = [this.plan!.waves[wave - 1], this.plan!.waves[wave]];

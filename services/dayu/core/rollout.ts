@@ -60,8 +60,8 @@ export function resolveCount(count: number | string, total: number, round: 'up' 
 }
 
 /**
- * Only a new version or configuration is judged by its answers. Instances that are added or replaced must also start while the service answers with errors,
- * for example because its database is down.
+ * Whether the gate evaluates responses: only for a new version or configuration. Added or replaced instances must be able to start even while the
+ * service returns errors, for example because its database is down.
  */
 export function judgesAnswers(
   { gate, instances, stop }: Rollout,

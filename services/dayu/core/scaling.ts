@@ -1,23 +1,23 @@
 /**
- * Decides how many instances a role gets by its rule.
+ * The autoscaler: decides how many instances a role gets by its rule.
  *
- * What is measured is the load of all instances together, so a new instance does not change it, and the answer can't chase itself. Beyond that, more instances
- * start only if they were needed for some seconds, and instances end only if fewer were enough all the time for `calmMs`. Without a complete record of that
- * time, nothing changes.
+ * The input is the total load of all instances, so a new instance does not change it and there is no feedback loop. The role scales up only if more
+ * instances were needed for several seconds, and down only if fewer were enough for all of `calmMs`. If the samples of that time have a gap, nothing
+ * changes.
  */
 import type { Scaling, ScalingRule } from '../scaling-contract.ts';
 
 export interface Sample {
   atMs: number;
-  /** Requests, requests a second, files, or percent of one instance's processor share, of all instances together. */
+  /** Total over all instances: concurrent requests, requests per second, files, or percent of one instance's CPU share. */
   load: number;
 }
 
-/** A peak that is shorter starts no instance. */
+/** A shorter peak does not scale up. */
 const PEAK_MS = 4_000;
-/** A longer time between two samples is a gap: nobody knows what happened there. */
+/** A longer time between two samples is a gap, during which the load is unknown. */
 export const GAP_MS = 15_000;
-/** Fewer instances must have this much to spare, or the next small rise would start one again. */
+/** Headroom required for scaling down; without it, the next small rise would scale up again. */
 const SPARE = 0.1;
 
 export function wantedByRule(rule: ScalingRule, current: number, samples: readonly Sample[], nowMs: number): number {
@@ -28,7 +28,7 @@ export function wantedByRule(rule: ScalingRule, current: number, samples: readon
   const newest = samples.at(-1);
   if (bounded !== current || !newest || nowMs - newest.atMs > GAP_MS) return bounded;
 
-  // Somebody waits for the first instance.
+  // Scale up from zero at once, because a request is waiting.
   if (current === 0) return within(needed(newest));
   const peak = lastFor(PEAK_MS, samples, nowMs);
   if (peak) {
@@ -48,7 +48,7 @@ function lastFor(ms: number, samples: readonly Sample[], nowMs: number): readonl
   return covering.every(({ atMs }, i) => (covering[i + 1]?.atMs ?? nowMs) - atMs <= GAP_MS) ? covering : undefined;
 }
 
-/** The samples that a later decision can need. */
+/** Drops the samples that no later decision can need. */
 export function keptSamples({ calmMs }: ScalingRule, samples: readonly Sample[], nowMs: number): Sample[] {
   const first = samples.findLastIndex(({ atMs }) => atMs <= nowMs - Math.max(calmMs, PEAK_MS));
   return samples.slice(Math.max(0, first));

@@ -1,13 +1,13 @@
 /**
- * A copy of a volume is a *manifest*, which lists all files with the places of their blocks, and *packs*, files with blocks one after the other. Each copy adds at
- * most one pack, with the blocks that no earlier pack has. So a copy is cheap for the file system, however many files a volume has.
+ * A copy of a volume consists of a *manifest*, which lists all files with the locations of their blocks, and *packs*, files of concatenated blocks.
+ * Each copy adds at most one pack, with the blocks that no earlier pack has. So a copy is cheap for Pangu, however many files a volume has.
  */
 import { z } from 'zod';
 
 export const BLOCK_BYTES = 1024 * 1024;
 /** With more packs, the smaller half is copied into a new one. */
 const PACKS_MAX = 32;
-/** The clock of a file system may be this coarse. A file that changed so shortly before it was read may have changed again since, with the same time. */
+/** Worst-case timestamp granularity. A file that changed this shortly before it was read may have changed again with the same timestamp. */
 const COARSE_MS = 1_000;
 
 const blockSchema = z.object({ hash: z.string(), pack: z.string(), offset: z.int(), bytes: z.int() });
@@ -22,7 +22,7 @@ const entrySchema = z.discriminatedUnion('kind', [
     mode: z.int(),
     bytes: z.int(),
     modifiedAtMs: z.number(),
-    /** When content or attributes changed, by the clock of the node. */
+    /** The file's ctime, by the node's clock. */
     changedAtMs: z.number(),
     blocks: z.array(blockSchema),
   }),
@@ -42,7 +42,7 @@ export type Manifest = z.output<typeof manifestSchema>;
 
 const NUMBER_DIGITS = 8;
 
-/** The names of copies sort by age. Each generation has names of its own, so a holder that was replaced can't overwrite newer copies. */
+/** Copy names sort by age. They include the generation, so a holder that was replaced can't overwrite newer copies. */
 export function nextCopyName(generation: number, last: string | undefined): string {
   const [lastGeneration, lastNumber] = (last ?? '').split('-').map(Number);
   const number = lastGeneration === generation ? lastNumber! + 1 : 1;
@@ -51,7 +51,7 @@ export function nextCopyName(generation: number, last: string | undefined): stri
 
 export const NO_COPY: Manifest = { beganAtMs: 0, packs: [], entries: [] };
 
-/** What the next copy can use of the last one. */
+/** The blocks of the last copy that the next copy can reuse. */
 export interface Reusable {
   /** The blocks of a file that has not changed since. */
   blocksOf(found: FoundEntry): readonly Block[] | undefined;
@@ -59,7 +59,7 @@ export interface Reusable {
   blockWith(hash: string): Block | undefined;
 }
 
-/** Packs that are mostly out of use are not used again, nor are the smaller ones if there are too many. Their blocks are copied anew. */
+/** Compacts by not reusing packs that are mostly garbage, nor the smaller packs if there are too many. Their blocks are copied again. */
 export function reusable({ beganAtMs, packs, entries }: Manifest): Reusable {
   const files = entries.filter((entry) => entry.kind === 'file');
   const byHash = new Map(files.flatMap(({ blocks }) => blocks.map((block) => [block.hash, block])));

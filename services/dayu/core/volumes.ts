@@ -1,39 +1,39 @@
 /**
- * Each instance of a role with volumes uses one *volume set* of the role, known in the cluster by its number. Its record in Nuwa says which node has the newest
- * directory and which instance uses it. Only who is named there may copy it. So an instance that was cut off can go on writing to its own disk, but nothing of
- * that gets into the copies, and the next holder begins with the last copy.
+ * Each instance of a role with volumes uses one *volume set* of the role, identified by a number. The set's record in Nuwa names the node with the
+ * newest directory and the instance that uses it. Only that instance may record copies. So a partitioned instance can keep writing to its own disk,
+ * but none of that reaches the copies, and the next holder starts from the last copy.
  *
- *  1. `generation` grows whenever the set begins on another disk. A directory with another generation than the record is outdated.
- *  2. If nobody uses the set (`inUse` is false), the copies are complete.
- *  3. `node` is absent if the set was removed. The record stays, because nodes that are down may still have a directory.
+ * 1. `generation` increases whenever the set starts on another disk. A directory whose generation differs from the record is outdated.
+ * 2. If `inUse` is false, the copies are complete.
+ * 3. `node` is absent if the set was removed. The record stays, because nodes that are down may still have a directory.
  */
 import { z } from 'zod';
 
 export const volumeSetSchema = z.object({
   node: z.string().optional(),
-  /** The last user. Its name is unique on its node. */
+  /** The instance that used the set last. The name is unique on its node. */
   instance: z.string(),
   inUse: z.boolean(),
   generation: z.int(),
-  /** When the instance began to use the set: the revision at which its node was registered. */
+  /** Nuwa revision of the node's registration at the time when the instance took the set. */
   registration: z.int().optional(),
   /** The last copy of each volume. */
   copies: z.record(
     z.string(),
     z.object({
-      /** The name of the copy's files in Pangu, without their endings. */
+      /** Base name of the copy's files in Pangu, without extension. */
       name: z.string(),
       atMs: z.number(),
       bytes: z.number(),
       files: z.int(),
     }),
   ),
-  /** Why the newest state is not copied, by volume. */
+  /** Why the last copy failed, by volume. */
   problems: z.record(z.string(), z.string()).optional(),
 });
 export type VolumeSet = z.output<typeof volumeSetSchema>;
 
-/** The record of a set that is removed. It stays, so that nodes delete what they still have of it. */
+/** The tombstone of a removed set. It stays, so that nodes delete their directories of the set. */
 export const removedSet = ({ instance, generation }: VolumeSet): VolumeSet => ({
   instance,
   inUse: false,
@@ -43,7 +43,7 @@ export const removedSet = ({ instance, generation }: VolumeSet): VolumeSet => ({
 
 /** The id of a set among those of its application. */
 export const volumeSetId = (role: string, number: number): string => `${role}/${number}`;
-/** The parent of all records of an application. Below it, each has its id. */
+/** Nuwa parent of an application's volume set records, each named by its id. */
 export const volumeSetsPath = (application: string): string => `/dayu/volumes/${application}`;
 export const volumeSetPath = (application: string, role: string, number: number): string =>
   `${volumeSetsPath(application)}/${volumeSetId(role, number)}`;
@@ -51,11 +51,11 @@ export const volumeSetPath = (application: string, role: string, number: number)
 export const copiesDirectory = (application: string, id: string): string => `/.dayu/volumes/${application}/${id}`;
 
 /**
- * A node that comes back may be told only after some seconds that its instances run elsewhere, and they take some more to stop. Until then it uses their sets. It is
- * less than the time that a rollout gives an instance to become healthy.
+ * How long to wait for the sets of a node that has just come back. It needs a few seconds to learn that its instances run elsewhere, and more to stop
+ * them. Less than the time that a rollout gives an instance to become healthy.
  */
 const RETURNING_MS = 20_000;
-/** An instance that is replaced by a newer version lets go of its set for a moment. */
+/** A released set is reserved this long, because an instance that is replaced by a newer version releases its set briefly. */
 const RESTING_MS = 5_000;
 
 export interface VolumeFacts {
@@ -63,7 +63,7 @@ export interface VolumeFacts {
   /** The instance that needs a set, and its node. */
   node: string;
   instance: string;
-  sets: readonly { number: number; set: VolumeSet /** For how long it has not changed. */; unchangedMs: number }[];
+  sets: readonly { number: number; set: VolumeSet /** Time since the record last changed. */; unchangedMs: number }[];
   /** The generations of the directories on this node, by number. */
   directories: ReadonlyMap<number, number>;
   /** The nodes that are up. */
@@ -85,7 +85,7 @@ export function chooseVolumeSet({ role, node, instance, sets, directories, nodes
   const free = sets.filter(({ set }) => set.node !== undefined && !set.inUse);
   const own = sets.find((each) => isOwn(each) && each.set.inUse) ?? free.find((each) => isOwn(each) && isHere(each));
   if (own) return take(own);
-  // Only if the coordination tree was set up anew.
+  // A directory without a record occurs only if Nuwa was set up from scratch.
   const forgotten = [...directories.keys()].find((number) => !sets.some((each) => each.number === number));
   if (forgotten !== undefined) return take({ number: forgotten });
 
@@ -108,9 +108,7 @@ export function chooseVolumeSet({ role, node, instance, sets, directories, nodes
   for (let number = 1; ; number++) if (!taken.has(number)) return take({ number });
 }
 
-/**
- * What the record says once this instance has the set. Without the newest directory on its own disk, it begins a new generation.
- */
+/** The set's record once this instance has taken it. If the newest directory is not on this node, a new generation begins. */
 export function takenSet(
   { node, instance, directories, nodes }: VolumeFacts,
   number: number,

@@ -12,7 +12,7 @@ export interface MasterContext {
   readonly pangu: Pick<PanguClient, 'stat' | 'glob'>;
   /** The nodes whose Tubo is registered in Nuwa. */
   nodes(): Promise<PlanFacts['nodes']>;
-  /** What a node's agent says of its instances. */
+  /** The instances that a node's agent reports. */
   instancesOn(node: string): Promise<Instance[]>;
   /** Whether an instance of the application has left a log on the node. */
   hasLogs(node: string, application: string): Promise<boolean>;
@@ -21,7 +21,7 @@ export interface MasterContext {
   readonly restoredAtMs?: number | undefined;
   /** The cluster's key for secrets. */
   secretKey(): Promise<Uint8Array>;
-  /** What the routers are told. */
+  /** The routing settings in Nuwa. */
   readonly routes: Routes;
   readonly log: Logger;
 }

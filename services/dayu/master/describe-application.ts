@@ -32,13 +32,13 @@ export async function describeApplication({ db, routes, restoredAtMs }: MasterCo
   };
 }
 
-/** The rules by role; undefined if there are none. */
+/** The scaling rules by role; undefined if there are none. */
 export async function scalingOf(db: Queryable, name: string): Promise<Scaling | undefined> {
   const [row] = await db.select({ scaling: applications.scaling }).from(applications).where(eq(applications.name, name));
   return row?.scaling ? scalingSchema.parse(row.scaling) : undefined;
 }
 
-/** Whether the last rollout that came to its end stopped the application. One that was rolled back or failed has left it as it was. */
+/** Whether the last completed rollout stopped the application. Failed and rolled-back rollouts changed nothing and are ignored. */
 export async function isStopped(db: Queryable, application: string): Promise<boolean> {
   const [last] = await db
     .select({ state: rollouts.state, document: rollouts.document })

@@ -7,10 +7,10 @@ import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import { DayuError, type dayuAgentService } from '../../contract.ts';
 import type { Surroundings } from '../instance.ts';
 
-/** Added to the number of a signal, as shells do. */
+/** A command killed by a signal reports 128 plus the signal number, as in shells. */
 const SIGNALLED = 128;
 
-/** Runs a command beside an instance. It ends with the call. */
+/** Runs a command in the directory and environment of an instance. The command is killed when the call ends. */
 export function createExec(
   surroundingsOf: (application: string, instance: string) => Promise<Surroundings>,
 ): ServiceHandlers<typeof dayuAgentService>['exec'] {
@@ -28,12 +28,12 @@ export function createExec(
       for await (const chunk of output) await send({ isError }, chunk as Buffer);
     };
     const giveInput = async (): Promise<void> => {
-      child.stdin.on('error', () => {}); // the command does not read it
+      child.stdin.on('error', () => {}); // the command closed its stdin
       for await (const { attachment } of incoming)
         if (!child.stdin.write(attachment)) await Promise.race([once(child.stdin, 'drain'), closed]);
       child.stdin.end();
     };
-    giveInput().catch(() => {}); // the caller has gone, and `signal` tells
+    giveInput().catch(() => {}); // the caller disconnected; `signal` handles that
     try {
       await Promise.all([passOn(child.stdout, false), passOn(child.stderr, true)]);
       const [code, killedBy] = await closed;

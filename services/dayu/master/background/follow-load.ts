@@ -10,7 +10,7 @@ export class RouterLoads {
   readonly #closing = new AbortController();
   readonly #following: Promise<void>;
 
-  /** `onNews`: a router has said something. */
+  /** `onNews`: called when a router's report changes. */
   constructor(nuwa: Pick<NuwaClient, 'follow'>, { onNews, log }: { onNews(): void; log: Logger }) {
     this.#following = this.#follow(nuwa, onNews).catch((error) => log.error({ error }, 'load.following_ended'));
   }
@@ -50,6 +50,6 @@ function parsed(value: Uint8Array): RouterLoad | undefined {
   try {
     return routerLoadSchema.parse(JSON.parse(Buffer.from(value).toString()));
   } catch {
-    return undefined; // the directory itself, or somebody else's node
+    return undefined; // the parent itself, or a node that no router wrote
   }
 }

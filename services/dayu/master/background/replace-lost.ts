@@ -8,17 +8,17 @@ import type { MasterContext } from '../context.ts';
 import { startTimeOf } from '../desired-state.ts';
 import { applications } from '../ops/applications.ts';
 
-/** While a node may be about to count as lost. */
+/** Poll interval while a node is down but does not count as lost yet. */
 const URGENT_MS = 1_000;
-/** While instances are missing, or the cluster is being upgraded. */
+/** Poll interval while instances are missing or the cluster is being upgraded. */
 const PENDING_MS = 5_000;
 const SETTLED_MS = 60_000;
-/** When a cluster starts, its nodes may register long after its master. */
+/** Grace period for a node never seen up: when a cluster starts, nodes may register long after the master. */
 const FIRST_SEEN_MS = 30_000;
 
 /**
- * Starts a rollout for each application that has fewer instances than it should, until it has them all. If several masters do so, the first one wins. Wake it
- * when a node comes or goes, and when a rollout ends.
+ * Starts a rollout for each application that lacks instances, until it has them all. If several masters do so, the first one wins. Wake the loop when
+ * a node joins or leaves, and when a rollout ends.
  */
 export function replaceLost(context: MasterContext, clock = systemClock): Loop {
   const everUp = new Set<string>();
@@ -42,7 +42,7 @@ export function replaceLost(context: MasterContext, clock = systemClock): Loop {
 
     const replace = async (application: Application): Promise<void> => {
       const { application: name, rollout } = application;
-      // The workflow of a rollout may have ended without saying so.
+      // A rollout's workflow may have ended without recording its end.
       if (rollout?.state === 'running' && (await context.workflows.isRunning(rollout.workflowId, rollout.runId))) return;
       const release = releaseToStart(application, new Set([...lost, ...(await wipedOf(application))]));
       if (!release) return void attempts.delete(name);
@@ -61,8 +61,8 @@ export function replaceLost(context: MasterContext, clock = systemClock): Loop {
 }
 
 /**
- * Finds the nodes that have lost an application with their disk. A node that still has its logs has not: it has removed the application, or cannot read its
- * state, so that processes may still run there. Each agent is asked once for its instances.
+ * Finds the nodes that have lost an application with their disk. A node that still has the application's logs does not count: it has removed the
+ * application, or cannot read its state and may still run processes. Each agent is queried once.
  */
 function wipedNodes(context: MasterContext, up: readonly string[]): (application: Application) => Promise<string[]> {
   const asked = new Map<string, Promise<Instance[]>>();

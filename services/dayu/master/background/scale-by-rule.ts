@@ -1,8 +1,8 @@
 /**
- * Changes how many instances services have, by their rules. Each change is a rollout, as for `feitian dayu scale`: it holds the application, has Fuxi choose nodes,
- * and leaves its reason where people look for it. The second that it takes is little beside the start of an instance.
+ * The autoscaling loop. Each change is a rollout, as for `feitian dayu scale`: it locks the application, lets Fuxi choose nodes, and records its
+ * reason in the history. A rollout takes about a second, which is little compared with starting an instance.
  *
- * Every master does this. The id of the workflow is the same for all, so the first one wins.
+ * Every master runs this loop. All choose the same workflow id, so the first one wins.
  */
 import { isNotNull } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
@@ -19,7 +19,7 @@ import { ProcessorLoad } from '../processor-load.ts';
 import type { RouterLoads } from './follow-load.ts';
 
 const LOOK_EVERY_MS = 2_000;
-/** The master that is given a first rule is woken. The others find it after this time. */
+/** Poll interval while no rule exists. The master that receives the first rule is woken at once. */
 const WITHOUT_RULES_MS = 30_000;
 /** The pause after a change that failed or was refused. */
 const AGAIN_MS = 60_000;
@@ -48,7 +48,7 @@ class ApplicationScaler {
   /** The latest measurements, by role. */
   #samples: Record<string, Sample[]> = {};
   readonly #processors = new Map<string, ProcessorLoad>();
-  /** The routers are told once in any case, because Nuwa may have been restored from a backup. */
+  /** The scaled roles last published to the routers. Always published once, because Nuwa may have been restored from a backup. */
   #told: string | undefined;
   #started: { after: string; atMs: number } | undefined;
 
@@ -79,7 +79,7 @@ class ApplicationScaler {
     await this.#context.workflows.startRollout(id, scaledTo(application.application, release, instances));
   }
 
-  /** No request should wait for a first instance that will not start, because the service was stopped or removed. */
+  /** Publishes the scaled roles: none for a stopped or removed service, so that no request waits for an instance that won't start. */
   async #tellRouters(application: string, roles: readonly string[]): Promise<void> {
     if (this.#told === roles.join()) return;
     await this.#context.routes.setScaled(application, roles);
@@ -97,14 +97,14 @@ class ApplicationScaler {
     this.#samples = samples;
   }
 
-  /** Undefined if it is not known. */
+  /** Undefined if the load is unknown. */
   async #loadOf(application: Application, role: string, rule: ScalingRule): Promise<number | undefined> {
     switch (rule.by) {
       case 'requests':
         return this.#loads.of(application.application, role)?.underWay;
       case 'rate': {
         const load = this.#loads.of(application.application, role);
-        // A request that waits, or takes long, needs an instance too.
+        // A waiting or long-running request needs an instance too.
         return load && Math.max(load.perSecond, load.underWay > 0 ? Number.EPSILON : 0);
       }
       case 'cpu': {
@@ -127,7 +127,7 @@ class ApplicationScaler {
     return placements.some(({ node }) => !up.some(({ id }) => id === node));
   }
 
-  /** A rollout is under way, or the last one did not go well, or a person has to decide which version goes on. */
+  /** Whether a rollout is running or recently failed, or several versions run and an operator has to choose one. */
   async #isBusy({ placements, rollout }: Application, nowMs: number): Promise<boolean> {
     const { workflowId, runId, state, endedAtMs = nowMs } = rollout!;
     if (state === 'running') return await this.#context.workflows.isRunning(workflowId, runId);
@@ -137,7 +137,7 @@ class ApplicationScaler {
   }
 }
 
-/** What runs, or would run if there were instances; undefined if nothing should run. */
+/** The current release and its wanted instance counts; undefined if nothing should run. */
 function runningRelease({ releases, placements, scale, desired, stopped, held }: Application) {
   if (!desired || stopped || held) return undefined;
   const { version, configuration } = placements[0] ?? desired;
@@ -146,7 +146,7 @@ function runningRelease({ releases, placements, scale, desired, stopped, held }:
   return counts && { version, configuration, counts };
 }
 
-/** Instances that go on running are not touched, so all nodes can change at once. */
+/** The rollout for a change of scale. Running instances are not touched, so all nodes can change at once. */
 function scaledTo(application: string, release: { version: string; configuration: number }, instances: Instances): RolloutDocument {
   const all = { canary: 0, waveSize: '100%', maxUnavailable: '100%', gate: { bakeMs: 0 } };
   return { application, ...release, user: AUTOMATIC_USER, instances, partly: true, ...all };
