@@ -7,20 +7,21 @@ import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { runTests } from '../test/runner/run-tests.mjs';
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const NODE_MIN = [20, 20];
 const STAMP = join(ROOT, 'node_modules', '.feitian-installed');
-const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--config=test/runner/vitest.config.ts'];
+const RUNNER = ['--import', 'tsx', 'test/runner/main.ts'];
 
 /** Node's arguments for each command. */
 const COMMANDS = {
+  install: undefined, // only the packages
   demo: ['infra/bin/feitian.mjs', 'demo'],
   bench: ['--import', 'tsx', 'test/bench/main.ts'],
   soak: ['--import', 'tsx', 'test/soak/main.ts'],
-  test: [...VITEST, '--project=rooms'],
-  'test:clusters': [...VITEST, '--project=clusters'],
+  test: [...RUNNER, 'quick'],
+  'test:all': [...RUNNER, 'all'],
+  'test:clusters': [...RUNNER, 'clusters'],
 };
 
 /** Exit code for the signal that stopped us, if any. */
@@ -33,6 +34,7 @@ async function main([name, ...args]) {
     fail(`Feitian needs Node ${NODE_MIN.join('.')} or newer; this is ${process.versions.node} (${process.execPath}).`, 1);
   }
   const installMs = await installPackages();
+  if (!COMMANDS[name]) return;
   // Compile the command in advance. Otherwise each of the first tests that start it would do so. Errors are left to the tests to report.
   const compiled = name.startsWith('test') && (await (await import('./bin/compile.mjs')).compiledMain().catch(() => undefined));
   const env = {
@@ -43,8 +45,7 @@ async function main([name, ...args]) {
   // Without this, each Node process reads all certificates of that file at its start, which takes longer than the rest of the start. They are only
   // needed for external servers, or for jobs that a user may run later.
   if (!env.TEMPORAL_ADDRESS && !env.FEITIAN_DATABASE_URL && !args.includes('--keep')) delete env.NODE_EXTRA_CA_CERTS;
-  const start = (more) => run(process.execPath, [...COMMANDS[name], ...more], { cwd: ROOT, env });
-  process.exit(await (name.startsWith('test') ? runTests(start, args) : start(args)));
+  process.exit(await run(process.execPath, [...COMMANDS[name], ...args], { cwd: ROOT, env }));
 }
 
 /** @returns the time it took in milliseconds; 0 if nothing had to be installed */

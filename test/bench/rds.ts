@@ -10,7 +10,7 @@ import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import { SIZE_DEFAULT } from '../../services/rds/contract.ts';
 import { settingsOf } from '../../services/rds/core/postgres-settings.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { skipWithout } from '../helpers/programs.ts';
+import { isInstalled } from '../helpers/programs.ts';
 import { feitian } from '../infra/feitian.ts';
 import { until } from '../services/rds/machines.ts';
 import { query } from '../services/rds/writers.ts';
@@ -38,7 +38,10 @@ export async function run({ quick, say, rounds = quick ? 1 : 5, only = '1,3' }: 
   const rows: Row[] = [];
   try {
     for (const instances of only.split(',')) {
-      if (instances === '3' && skipWithout('etcd', 'three instances beside Patroni on etcd')) continue;
+      if (instances === '3' && !isInstalled('etcd')) {
+        console.warn('skipped: three instances beside Patroni on etcd, since etcd is not on PATH');
+        continue;
+      }
       const peer = { bin, runAs, directory: await mkdtemp('/tmp/feitian-bench-'), processes: [] };
       if (runAs) await chown(peer.directory, runAs.uid, runAs.gid);
       try {

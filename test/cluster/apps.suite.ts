@@ -7,6 +7,7 @@ import type { AppStatus } from '../../infra/cli/ace/app-view.ts';
 import type { AppSchedule } from '../../infra/cli/ace/schedules.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { eventually } from '../helpers/eventually.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { pause } from '../helpers/steady-requests.ts';
 import { feitian } from '../infra/feitian.ts';
 import { ask } from '../services/router/ask.ts';
@@ -57,10 +58,11 @@ def tidy():
 const SLOW = { timeout: 1_800_000 };
 
 const succeeds = (command: string, ...args: string[]): boolean => spawnSync(command, args).status === 0;
-const hasNpm = succeeds('npm', 'view', 'express', 'version');
-const hasPip = succeeds('python3', '-m', 'pip', 'install', '--dry-run', '--quiet', '--target', join(tmpdir(), 'feitian-test-pip'), 'flask');
-if (!hasNpm) console.log('skipped: npm reaches no registry');
-if (!hasPip) console.log('skipped: there is no python3 with pip that reaches a registry');
+const hasNpm = !lacks('npm with a registry', succeeds('npm', 'view', 'express', 'version'));
+const hasPip = !lacks(
+  'pip with a registry',
+  succeeds('python3', '-m', 'pip', 'install', '--dry-run', '--quiet', '--target', join(tmpdir(), 'feitian-test-pip'), 'flask'),
+);
 
 let cluster: TestCluster;
 let router: string;

@@ -7,6 +7,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { databasePrograms } from '../../infra/setup/database-programs.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { Page } from '../helpers/page.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { openCareRound } from '../services/rds/care-round.ts';
 import { commandsOf } from '../services/rds/commands.ts';
 import { until } from '../services/rds/machines.ts';
@@ -16,7 +17,6 @@ import { ask } from '../services/router/ask.ts';
 const hasPip =
   spawnSync('python3', ['-m', 'pip', 'install', '--dry-run', '--quiet', '--target', join(tmpdir(), 'feitian-test-pip'), 'kazoo']).status ===
   0;
-if (!hasPip) console.warn('skipped: databases with standbys, since there is no python3 with pip that reaches a registry');
 /** The database of the page has a user for replication. */
 const hasPooler = await databasePrograms('this machine')
   .pgbouncer({ poolsReplication: true })
@@ -38,7 +38,7 @@ urlpatterns += [path('add/<name>', lambda request, name: HttpResponse(Group.obje
 
 /** The page docs/databases.md, typed from top to bottom, with failures between its sections. */
 export const databasesPageSuite = (cluster: () => TestCluster) =>
-  describe.skipIf(!hasPip)('the page on databases', { timeout: 900_000 }, () => {
+  describe.skipIf(lacks('pip with a registry', hasPip))('the page on databases', { timeout: 900_000 }, () => {
     const { rds, refused, status } = commandsOf(cluster);
     let page: Page;
     let place: string;
@@ -150,11 +150,12 @@ export const databasesPageSuite = (cluster: () => TestCluster) =>
       expect((await status('shop')).instances).toHaveLength(1);
     });
 
-    test.skipIf(hasPooler)('says that pooling needs a recent PgBouncer', async () => {
-      expect(await refused('set', 'shop', '--pool')).toContain('needs PgBouncer 1.23 or newer');
-    });
+    if (!hasPooler)
+      test('says that pooling needs a recent PgBouncer', async () => {
+        expect(await refused('set', 'shop', '--pool')).toContain('needs PgBouncer 1.23 or newer');
+      });
 
-    test.skipIf(!hasPooler)('serves more clients than Postgres has connections, with a pool', async () => {
+    test.skipIf(lacks('a recent PgBouncer', hasPooler))('serves more clients than Postgres has connections, with a pool', async () => {
       await rds('set', 'shop', '--pool');
       const answers = await Promise.all(Array.from({ length: 150 }, (_, i) => query(url, 'select $1::int as i, pg_sleep(1)', [i])));
       expect(answers.map(([row]) => row!.i)).toEqual([...answers.keys()]);

@@ -5,22 +5,19 @@ import { afterAll, beforeAll, describe } from 'vitest';
 import { deleteClusterData } from '../../infra/cluster/launch.ts';
 import { probeNode } from '../../services/ecs/probe-node.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { skipWithout } from '../helpers/programs.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { addDebian } from '../services/ecs/debian.ts';
 import { ecsBridgeSuite } from './ecs-bridge.suite.ts';
 import { ecsContainersSuite } from './ecs-containers.suite.ts';
 import { ecsFaultsSuite } from './ecs-faults.suite.ts';
 import { ecsVmSuite } from './ecs-vm.suite.ts';
 
-const { lacks } = await probeNode();
-if (lacks.container) console.warn(`skipped: machines as containers, since ${lacks.container}`);
-/** Without KVM, the tests of a vm take ten minutes. */
-const noVm = process.env.FEITIAN_TEST_EMULATION
-  ? lacks.emulation
-  : lacks.kvm && `${lacks.kvm}; FEITIAN_TEST_EMULATION=1 runs them without KVM`;
-if (noVm) console.warn(`skipped: virtual machines, since ${noVm}`);
+const node = (await probeNode()).lacks;
+const noContainers = lacks('system containers (systemd-nspawn, as root)', !node.container);
+/** Without KVM, the tests of a VM take ten minutes. `FEITIAN_TEST_EMULATION=1` runs them all the same. */
+const noVm = process.env.FEITIAN_TEST_EMULATION ? lacks('QEMU', !node.emulation) : lacks('KVM', !node.kvm);
 
-describe.skipIf((lacks.container && noVm) || skipWithout('mmdebstrap', 'machines'))('machines', { timeout: 900_000 }, () => {
+describe.skipIf((noContainers && noVm) || lacks('mmdebstrap'))('VMs and containers', { timeout: 900_000 }, () => {
   let test: TestCluster;
   let place: string;
   beforeAll(async () => {
@@ -35,8 +32,8 @@ describe.skipIf((lacks.container && noVm) || skipWithout('mmdebstrap', 'machines
   });
 
   const cluster = (): TestCluster => test;
-  if (!lacks.container) ecsContainersSuite(cluster);
-  if (!lacks.container) ecsFaultsSuite(cluster);
-  if (!lacks.container) ecsBridgeSuite(cluster);
+  if (!noContainers) ecsContainersSuite(cluster);
+  if (!noContainers) ecsFaultsSuite(cluster);
+  if (!noContainers) ecsBridgeSuite(cluster);
   if (!noVm) ecsVmSuite(cluster);
 });

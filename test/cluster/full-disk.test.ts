@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../services/base/ids.ts';
 import { failureOf, leftovers, openCluster, type TestCluster } from '../helpers/cluster.ts';
+import { lacks } from '../helpers/requirements.ts';
 
 const run = promisify(execFile);
 const FEITIAN = fileURLToPath(new URL('../../infra/bin/feitian.mjs', import.meta.url));
@@ -20,7 +21,6 @@ const CHUNK_BYTES = 4 * 1024 * 1024;
 const dir = await mkdtemp(join(tmpdir(), 'feitian-full-'));
 const disks = NODES.map((node) => join(dir, 'nodes', node, 'pangu-chunk'));
 const mounted = await mountAll();
-if (!mounted) console.log('skipped: small disks need the right to mount a tmpfs');
 
 async function mountAll(): Promise<boolean> {
   try {
@@ -34,7 +34,7 @@ async function mountAll(): Promise<boolean> {
   }
 }
 
-describe.skipIf(!mounted)('a full disk', () => {
+describe.skipIf(lacks('the right to mount', mounted))('a full disk', () => {
   let test: TestCluster;
   beforeAll(async () => {
     test = await openCluster({ dir, nodes: NODES.length });

@@ -18,15 +18,14 @@ import { REMOVED_KEEP_MS, REMOVED_PATH } from '../../services/rds/contract.ts';
 import { lines } from '../fixtures/released/contents.ts';
 import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
-import { skipWithout } from '../helpers/programs.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { writeSmallApp } from '../helpers/small-app.ts';
 import { feitian } from '../infra/feitian.ts';
 import { openCareRound } from '../services/rds/care-round.ts';
 import { until } from '../services/rds/machines.ts';
 
-const { lacks } = await probeNode();
-if (lacks.container) console.warn(`skipped: the machine of a lost site, since ${lacks.container}`);
-const hasMachine = !lacks.container && !skipWithout('mmdebstrap', 'the machine of a lost site');
+const noContainers = lacks('system containers (systemd-nspawn, as root)', !(await probeNode()).lacks.container);
+const hasMachine = !noContainers && !lacks('mmdebstrap');
 
 const SIZE = { monitoring: false, cpuPerNode: 4, memoryMiBPerNode: 4_096 };
 const FILE = { path: '/books/long', bytes: lines('book', 3_000_000) };

@@ -19,8 +19,9 @@ import type { KeyPair } from '../../services/oss/contract.ts';
 import { newStoreDirectory } from '../helpers/backup-store.ts';
 import { failureOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { leftOf, recordOf } from '../helpers/cluster-places.ts';
-import { isInstalled, skipWithout } from '../helpers/programs.ts';
+import { isInstalled } from '../helpers/programs.ts';
 import { ask, rulesOf, substituted } from '../helpers/prometheus.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { feitian } from '../infra/feitian.ts';
 import { ask as request } from '../services/router/ask.ts';
 import { QUIET_QUERIES, QUIET_SERIES, type Quiet } from './quiet-queries.ts';
@@ -29,7 +30,7 @@ import { QUIET_QUERIES, QUIET_SERIES, type Quiet } from './quiet-queries.ts';
  * A real Prometheus on a running cluster: every query of every panel and every rule is put to it while jobs run. What a dashboard asks for and
  * nobody tells would be an empty panel, which no other test sees.
  */
-const HAS_ALERTMANAGER = isInstalled('prometheus-alertmanager') || !skipWithout('alertmanager', 'alerts as records');
+const HAS_ALERTMANAGER = isInstalled('prometheus-alertmanager') || !lacks('alertmanager');
 
 /** A job over a file of words, and one whose program fails each time. */
 function job(name: string, map: string) {
@@ -49,7 +50,7 @@ function job(name: string, map: string) {
 
 /** Ends the cluster. */
 export const monitoringSuite = (cluster: () => TestCluster) =>
-  describe.skipIf(skipWithout('prometheus', 'dashboards and alerts on a running cluster'))('a cluster that is watched', () => {
+  describe.skipIf(lacks('prometheus'))('a cluster that is watched', () => {
     let dir: string;
     let backups: Awaited<ReturnType<typeof newStoreDirectory>>;
     let test: TestCluster;

@@ -1,13 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { releaseHello } from '../../infra/demo/hello-releases.ts';
 import { failureOf, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
-import { noBrowser, WebUi } from '../helpers/web-ui.ts';
-
-if (noBrowser) console.warn(`screens are not looked at: ${noBrowser}`);
+import { lacks } from '../helpers/requirements.ts';
+import { hasBrowser, WebUi } from '../helpers/web-ui.ts';
 
 /** The Web UI in a real browser: what people see of jobs, not what was sent. */
 export const screensSuite = (cluster: () => TestCluster) =>
-  describe.skipIf(noBrowser)('in the Temporal Web UI', () => {
+  describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowser))('in the Temporal Web UI', () => {
     let test: TestCluster;
     let ui: WebUi;
 

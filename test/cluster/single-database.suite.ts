@@ -9,6 +9,7 @@ import { postgresPrograms } from '../../infra/setup/postgres.ts';
 import { Records } from '../../services/rds/client.ts';
 import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { feitian } from '../infra/feitian.ts';
 import { openCareRound } from '../services/rds/care-round.ts';
 import { commandsOf } from '../services/rds/commands.ts';
@@ -152,7 +153,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       await rds('restart', 'solo');
       const minor = async (): Promise<number> => Number((await query(url, 'show server_version_num'))[0]!.server_version_num);
       const old = await minor();
-      if ((await rds('upgrade', 'solo')).includes('the newest')) skip('no newer Postgres can be installed');
+      skip(lacks('a newer minor version of Postgres', !(await rds('upgrade', 'solo')).includes('the newest')));
       expect(await minor()).toBeGreaterThan(old);
     });
 

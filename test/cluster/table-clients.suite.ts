@@ -6,13 +6,10 @@ import type { ClusterHandle, ClusterInfo } from '../../infra/cluster/launch.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import type { AccessKey, KeyPair } from '../../services/access-keys/contract.ts';
 import { runProgram } from '../../services/base/run-program.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { feitian } from '../infra/feitian.ts';
 
-function lacks(what: string, program: string, ...args: string[]): boolean {
-  if (spawnSync(program, args).status === 0) return false;
-  console.warn(`skipped: tables with ${what}, since it is not installed`);
-  return true;
-}
+const runs = (program: string, ...args: string[]): boolean => spawnSync(program, args).status === 0;
 
 const EXACT = '12345678901234567890123456789012345678';
 const ANN = { TableName: 'carts', Key: { id: { S: 'ann' } } };
@@ -78,7 +75,7 @@ export function tableClientsSuite(cluster: () => ClusterHandle): () => void {
       expect(await ran('key', 's3', 'list')).toMatch(/ shop .* ots:\/\/local\/carts:read,write$/m);
     });
 
-    test.skipIf(lacks('boto3', 'python3', '-c', 'import boto3'))('are used by boto3', async () => {
+    test.skipIf(lacks('boto3', runs('python3', '-c', 'import boto3')))('are used by boto3', async () => {
       const program = `import boto3, sys
 carts = boto3.resource('dynamodb', endpoint_url=sys.argv[1]).Table('carts')
 carts.put_item(Item={'id': 'eve', 'total': carts.get_item(Key={'id': 'ann'})['Item']['total']})`;
@@ -86,7 +83,7 @@ carts.put_item(Item={'id': 'eve', 'total': carts.get_item(Key={'id': 'ann'})['It
       expect(JSON.parse(await ran('ots', 'get', 'carts', 'eve', '--typed')).total).toEqual({ N: EXACT });
     });
 
-    test.skipIf(lacks('the command aws', 'aws', '--version'))('are used by the command aws', async () => {
+    test.skipIf(lacks('aws', runs('aws', '--version')))('are used by the command aws', async () => {
       const put = ['put-item', '--table-name', 'carts', '--item', '{"id": {"S": "joe"}}'];
       await runProgram('aws', ['dynamodb', ...put, '--endpoint-url', cluster().info.ots!.endpoint], {
         env: awsEnvironment(),

@@ -7,7 +7,7 @@ import { runbookOf } from '../../dashboards/alerts/alert.ts';
 import { ALERT_GROUPS } from '../../dashboards/alerts/index.ts';
 import { RUNBOOKS, writeRules } from '../../dashboards/rules.ts';
 import { runProgram } from '../../services/base/run-program.ts';
-import { skipWithout } from '../helpers/programs.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { ALERT_CASES, type AlertCase } from './alert-cases.ts';
 import { declaredNames, feitianNames } from './names.ts';
 
@@ -66,7 +66,7 @@ describe('alerts', () => {
   });
 });
 
-describe.skipIf(skipWithout('promtool', 'the alert rules'))('alert rules, as Prometheus takes them', () => {
+describe.skipIf(lacks('promtool'))('alert rules, as Prometheus takes them', () => {
   it('are valid', async () => {
     const { stdout } = await runProgram('promtool', ['check', 'rules', rules], { timeoutMs: PROMTOOL_MS_MAX });
     expect(stdout).toContain(`SUCCESS: ${ALERTS.length} rules found`);

@@ -12,10 +12,3 @@ export function isInstalled(name: string): boolean {
     }
   });
 }
-
-/** For `skipIf`: whether a program is missing, said aloud with what is not tested without it. */
-export function skipWithout(name: string, what: string): boolean {
-  const missing = !isInstalled(name);
-  if (missing) console.warn(`skipped: ${what}, since ${name} is not on PATH`);
-  return missing;
-}

@@ -1,13 +1,17 @@
+/** The seed of this run. The runner draws and prints it, and `FEITIAN_SEED` sets it. Tests take their random choices from it. */
+export const RUN_SEED: number = Number(process.env.FEITIAN_SEED ?? 1);
+
+const isQuick = (process.env.FEITIAN_TEST_SUITE ?? 'quick') === 'quick';
+
 /**
- * How many seeds a simulation goes through, or rounds any other test of chance: all of them in CI, an eighth where somebody waits for the end.
- * @param least what it takes to come by all that the test wants to see.
+ * The number of seeds or rounds of a randomised test: `all` of them, or an eighth in `npm test`.
+ * @param least the fewest rounds that reach every case which the test asserts to have seen
  */
 export function seeds(all: number, least = 1): number {
-  return process.env.CI ? all : Math.max(least, Math.ceil(all / 8));
+  return isQuick ? Math.max(least, Math.ceil(all / 8)) : all;
 }
 
-/** The same of things that have an order: all of them, or each eighth, beginning anywhere. */
+/** All of the cases, or every eighth in `npm test`. */
 export function sample<T>(all: readonly T[]): T[] {
-  const from = Math.floor(Math.random() * 8);
-  return process.env.CI ? [...all] : all.filter((_, i) => (i + from) % 8 === 0);
+  return all.filter((_, i) => !isQuick || (i + RUN_SEED) % 8 === 0);
 }

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir, userInfo } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** A disk of a size that can be filled in a moment, and taken away; needs root on Linux. */
@@ -23,17 +23,14 @@ export function makeReadOnly(directory: string): void {
   execFileSync('mount', ['-o', 'remount,ro', directory], { stdio: 'pipe' });
 }
 
-/** Why tests of real disks cannot run here, if so. */
-export function whyNoMounts(): string | undefined {
-  if (process.platform !== 'linux') return 'tmpfs is of Linux';
-  if (userInfo().uid !== 0) return 'only root may mount';
+export function canMount(): boolean {
   const directory = mkdtempSync(join(tmpdir(), 'feitian-test-mount-'));
   try {
     mountSmallDisk(directory, 1);
     unmountDisk(directory);
-    return undefined;
-  } catch (error) {
-    return `mounting fails here: ${(error as Error).message}`;
+    return true;
+  } catch {
+    return false;
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -4,10 +4,7 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 /** Debian's; `CHROMIUM` names another. */
 const CHROMIUM = process.env.CHROMIUM ?? '/usr/bin/chromium';
 
-/** Why screens can't be looked at here, if they can't. */
-export const noBrowser: string | undefined = existsSync(CHROMIUM)
-  ? undefined
-  : `${CHROMIUM} is not there (Debian: apt install chromium; elsewhere set CHROMIUM to a Chromium or Chrome)`;
+export const hasBrowser: boolean = existsSync(CHROMIUM);
 
 /** A browser that asks nothing of the internet. */
 const ARGUMENTS = [

@@ -6,13 +6,14 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import postgres from 'postgres';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { register } from '../../infra/cli/pangu/fs.ts';
-import { inCluster } from '../../infra/connect/cluster.ts';
 import { partPath } from '../../infra/cli/pangu/copy/get.ts';
 import { CopyJournal } from '../../infra/cli/pangu/copy/journal.ts';
+import { register } from '../../infra/cli/pangu/fs.ts';
+import { inCluster } from '../../infra/connect/cluster.ts';
 import { createPangu } from '../../services/pangu/client.ts';
 import { crc } from '../../services/pangu/crc.ts';
-import { mountSmallDisk, unmountDisk, whyNoMounts } from '../helpers/small-disks.ts';
+import { lacksMounts } from '../helpers/requirements.ts';
+import { mountSmallDisk, unmountDisk } from '../helpers/small-disks.ts';
 import { openStage, type Ran, runVerbs, type Stage } from './cli-stage.ts';
 import { startFeitian } from './feitian.ts';
 
@@ -229,7 +230,7 @@ test('--skip-same leaves out what has the same bytes, and nothing else', async (
   expect((await fs('cat', `${there}-2/*`)).stdout).toBe('aB');
 });
 
-describe.skipIf(whyNoMounts())('a full disk', () => {
+describe.skipIf(lacksMounts())('a full disk', () => {
   test('ends a get, and leaves nothing under the name', async () => {
     const disk = join(here, 'disk');
     mountSmallDisk(disk, 1);

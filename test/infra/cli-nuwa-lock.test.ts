@@ -8,6 +8,7 @@ import { hasCode } from '../../services/base/errors.ts';
 import { shellWords } from '../../services/base/shell-words.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { eventually } from '../helpers/eventually.ts';
+import { lacksLinux } from '../helpers/requirements.ts';
 import { Harness, type NuwaServer } from '../services/nuwa/harness.ts';
 import { COMMAND, startFeitian } from './feitian.ts';
 
@@ -116,7 +117,7 @@ describe('feitian nuwa lock', () => {
     expect(await next.ended).toMatchObject({ code: 0, stdout: '0\n' });
   });
 
-  describe.runIf(process.platform === 'linux')('in a terminal', () => {
+  describe.skipIf(lacksLinux())('in a terminal', () => {
     /** `script` makes a terminal and starts a command in it. What it reads is typed there. Without `exec`, some shells stay in between and answer Ctrl-C too. */
     function typing(options: string[], path: string, shell: string) {
       const words = [process.execPath, COMMAND, ...lockArgs(options, path, ['sh', '-c', shell])];

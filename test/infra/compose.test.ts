@@ -14,7 +14,7 @@ import { roleGrants } from '../../infra/security/role-grants.ts';
 import { ALL_SETTINGS } from '../../infra/settings.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { createGuard, NO_REVOCATIONS, openIdentity, readTrustFile, trustOf } from '../../services/zhongkui/client.ts';
-import { skipWithout } from '../helpers/programs.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { challengeOf } from '../services/zhongkui/stage.ts';
 import { runVerbs } from './cli-stage.ts';
 
@@ -230,22 +230,16 @@ describe('the compose file', () => {
     for (const [, host, port] of addresses) expect(listening.get(host!), `${host}:${port}`).toContain(port);
   });
 
-  it.skipIf(skipWithout('promtool', 'the Prometheus configuration of the compose file'))(
-    'configures Prometheus so that it starts',
-    async () => {
-      await writeDashboards(scratch, { prometheusUrl: 'http://prometheus:9090' });
-      const config = (await read('prometheus/prometheus.yml')).replace('/etc/prometheus/rules/', `${scratch}/rules/`);
-      await writeFile(join(scratch, 'prometheus.yml'), config);
-      const { stdout } = await runProgram('promtool', ['check', 'config', join(scratch, 'prometheus.yml')], { timeoutMs: 30_000 });
-      expect(stdout).toMatch(/SUCCESS: \d+ rules found/);
-    },
-  );
+  it.skipIf(lacks('promtool'))('configures Prometheus so that it starts', async () => {
+    await writeDashboards(scratch, { prometheusUrl: 'http://prometheus:9090' });
+    const config = (await read('prometheus/prometheus.yml')).replace('/etc/prometheus/rules/', `${scratch}/rules/`);
+    await writeFile(join(scratch, 'prometheus.yml'), config);
+    const { stdout } = await runProgram('promtool', ['check', 'config', join(scratch, 'prometheus.yml')], { timeoutMs: 30_000 });
+    expect(stdout).toMatch(/SUCCESS: \d+ rules found/);
+  });
 
-  it.skipIf(skipWithout('amtool', 'the Alertmanager configuration of the compose file'))(
-    'configures Alertmanager so that it starts',
-    async () => {
-      const { stdout } = await runProgram('amtool', ['check-config', join(INFRA, 'prometheus/alertmanager.yml')], { timeoutMs: 30_000 });
-      expect(stdout).toContain('SUCCESS');
-    },
-  );
+  it.skipIf(lacks('amtool'))('configures Alertmanager so that it starts', async () => {
+    const { stdout } = await runProgram('amtool', ['check-config', join(INFRA, 'prometheus/alertmanager.yml')], { timeoutMs: 30_000 });
+    expect(stdout).toContain('SUCCESS');
+  });
 });

@@ -12,7 +12,8 @@ import { nodeDisk } from '../../services/pangu/chunk/disk.ts';
 import { ChunkDisk } from '../../services/pangu/chunk/disks/chunk-disk.ts';
 import { findDisks } from '../../services/pangu/chunk/disks/find-disks.ts';
 import { makeIdentity } from '../../services/pangu/chunk/disks/identity.ts';
-import { mountSmallDisk, unmountDisk, whyNoMounts } from '../helpers/small-disks.ts';
+import { lacksMounts } from '../helpers/requirements.ts';
+import { mountSmallDisk, unmountDisk } from '../helpers/small-disks.ts';
 
 let dir: string;
 beforeEach(async () => {
@@ -96,7 +97,7 @@ test('disks elsewhere are emptied too, and one that another cluster has taken st
   }
 });
 
-test.skipIf(whyNoMounts())(
+test.skipIf(lacksMounts())(
   'a directory that is a disk stays as an empty one, with its lost+found, and a cluster can begin there',
   async () => {
     const mounts = [dir, join(dir, 'postgres'), join(dir, 'nodes', 'node-1')];

@@ -9,6 +9,7 @@ import { readCounts } from '../../infra/demo/top-words.ts';
 import { WordTally } from '../../infra/demo/word-tally.ts';
 import type { JobProgress } from '../../services/fuxi/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { awkwardTexts } from '../helpers/word-count.ts';
 
 const lengths = async (texts: Texts): Promise<Record<string, number>> => {
@@ -51,7 +52,7 @@ describe('the texts of the demo', () => {
     await expect(namedTexts([join(here, name)])).rejects.toThrow(message);
   });
 
-  test.skipIf(process.getuid?.() === 0)('what may not be read is refused', async () => {
+  test.skipIf(lacks('a user other than root', process.getuid?.() !== 0))('what may not be read is refused', async () => {
     await writeFile(join(here, 'secret.txt'), 'x');
     await chmod(join(here, 'secret.txt'), 0o000);
     await expect(namedTexts([join(here, 'secret.txt')])).rejects.toThrow(/cannot be read/);

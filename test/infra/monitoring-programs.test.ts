@@ -6,7 +6,8 @@ import { parse } from 'yaml';
 import { localAlertmanagerConfig, localPrometheusConfig } from '../../infra/prometheus/local.ts';
 import { findMonitoring, grafanaHome, grafanaServer } from '../../infra/setup/monitoring.ts';
 import { runProgram } from '../../services/base/run-program.ts';
-import { isInstalled, skipWithout } from '../helpers/programs.ts';
+import { isInstalled } from '../helpers/programs.ts';
+import { lacks } from '../helpers/requirements.ts';
 
 let here: string;
 beforeEach(async () => {
@@ -40,7 +41,7 @@ describe('a program that watches', () => {
     expect(await findMonitoring('grafana', env)).toBeUndefined();
   });
 
-  it.skipIf(skipWithout('prometheus', 'finding the real Prometheus'))('is found as it is installed here', async () => {
+  it.skipIf(lacks('prometheus'))('is found as it is installed here', async () => {
     expect(await findMonitoring('prometheus')).toMatchObject({ version: expect.stringMatching(/^\d+\.\d+/) });
     if (isInstalled('prometheus-alertmanager')) expect(await findMonitoring('alertmanager')).toBeDefined();
   });
@@ -111,7 +112,7 @@ describe('the configuration of a local cluster', () => {
     expect(config.scrape_configs).toHaveLength(1);
   });
 
-  it.skipIf(skipWithout('promtool', 'the Prometheus configuration of a local cluster'))('is one that Prometheus takes', async () => {
+  it.skipIf(lacks('promtool'))('is one that Prometheus takes', async () => {
     const path = join(here, 'prometheus.yml');
     const httpTokenFile = join(here, 'http-token');
     await writeFile(httpTokenFile, 'a token');

@@ -6,11 +6,9 @@ import { contentsOf, isMountPoint } from '../../infra/cluster/mount-point.ts';
 import { finishRestore, putInPlace, RESTORED, replaceContents } from '../../infra/cluster/postgres-place.ts';
 import { removeTree } from '../../infra/cluster/remove-tree.ts';
 import { runProgram } from '../../services/base/run-program.ts';
+import { lacksMounts } from '../helpers/requirements.ts';
 
-const canMount = process.getuid?.() === 0 && process.platform === 'linux';
-if (!canMount) console.warn('skipped: databases on a disk of their own, since only root on Linux can mount one');
-
-describe.runIf(canMount)('a database on a disk of its own', () => {
+describe.skipIf(lacksMounts())('a database on a disk of its own', () => {
   let cluster: string;
   let disk: string;
   const mount = (...args: string[]) => runProgram('mount', args, { timeoutMs: 10_000 });

@@ -16,7 +16,7 @@ import { runProgram } from '../../services/base/run-program.ts';
 import { certificateFor } from '../helpers/certificate.ts';
 import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
-import { skipWithout } from '../helpers/programs.ts';
+import { lacks } from '../helpers/requirements.ts';
 
 const HOOK = 'https://example.org/hook?team=a&b';
 const places = { shennong: '127.0.0.1:21000', httpTokenFile: '/cluster/keys/http-token' };
@@ -47,7 +47,7 @@ test.each([
   expect(() => parseNotify(targets, { smtp })).toThrow(problem);
 });
 
-test.skipIf(skipWithout('amtool', 'the configuration of Alertmanager'))('Alertmanager takes the configuration', async () => {
+test.skipIf(lacks('amtool'))('Alertmanager takes the configuration', async () => {
   const directory = await newPlace();
   const password = join(directory, 'password');
   await writeFile(password, 'secret');
@@ -70,7 +70,7 @@ test('the password is copied without the newline at its end, again when it chang
   }
 });
 
-describe.skipIf(skipWithout('amtool', 'test messages'))('a test message', () => {
+describe.skipIf(lacks('amtool'))('a test message', () => {
   const closing: (() => Promise<unknown>)[] = [];
   afterEach(() => Promise.all(closing.splice(0).map((close) => close())));
 
@@ -103,7 +103,8 @@ describe.skipIf(skipWithout('amtool', 'test messages'))('a test message', () => 
   test('arrives by mail on port 465', async ({ skip }) => {
     const server = await mailServer({ port: 465, tls: 'start' }).catch((error) => {
       if (error.code !== 'EACCES') throw error;
-      return skip('only root may listen on port 465 here');
+      lacks('the right to listen on port 465', false);
+      return skip();
     });
     const to = 'mailto:ops@example.org';
     const smtp = `smtps://me@${address}`;

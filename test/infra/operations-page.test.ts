@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePort } from '../../infra/cluster/ports.ts';
+import { lacksLinux } from '../helpers/requirements.ts';
 import { type Ended, startFeitian } from './feitian.ts';
 
 /**
@@ -63,7 +64,7 @@ class Shell {
 }
 
 // Other systems have one address on the loopback.
-describe.runIf(process.platform === 'linux')('many machines, as docs/operations.md describes them', () => {
+describe.skipIf(lacksLinux())('many machines, as docs/operations.md describes them', () => {
   let dir: string;
   let page: string;
   let put: (text: string) => string;

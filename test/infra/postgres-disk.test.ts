@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import postgres from 'postgres';
 import { expect, test } from 'vitest';
-import { mountSmallDisk, unmountDisk, whyNoMounts } from '../helpers/small-disks.ts';
+import { lacksMounts } from '../helpers/requirements.ts';
+import { mountSmallDisk, unmountDisk } from '../helpers/small-disks.ts';
 import { startPostgres } from './start-postgres.ts';
 
-test.skipIf(whyNoMounts())('a new database can have a disk of its own, with the lost+found of its file system', async () => {
+test.skipIf(lacksMounts())('a new database can have a disk of its own, with the lost+found of its file system', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-postgres-disk-'));
   const disk = join(directory, 'postgres');
   mountSmallDisk(disk, 256);

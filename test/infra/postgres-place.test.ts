@@ -5,6 +5,7 @@ import postgres from 'postgres';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { bringDataHome, finishRestore, removePlacedData } from '../../infra/cluster/postgres-place.ts';
 import { runProgram } from '../../services/base/run-program.ts';
+import { lacksRoot } from '../helpers/requirements.ts';
 import { startPostgres } from './start-postgres.ts';
 
 let base: string;
@@ -41,7 +42,7 @@ test('Postgres keeps its data in the directory it is given, closed to others', a
   expect((await stat(join(directory, 'keys', 'postgres-password'))).mode & 0o077).toBe(0);
 });
 
-test.runIf(process.getuid?.() === 0)('below a folder that only root can enter, the data lies elsewhere', async () => {
+test.skipIf(lacksRoot())('below a folder that only root can enter, the data lies elsewhere', async () => {
   await chmod(base, 0o700);
   const directory = join(base, 'closed');
   await mkdir(directory, { mode: 0o700 });
@@ -64,7 +65,7 @@ test.runIf(process.getuid?.() === 0)('below a folder that only root can enter, t
   await expect(stat(elsewhere)).rejects.toThrow('ENOENT');
 });
 
-test.runIf(process.getuid?.() === 0)('a copied directory gets a copy of data that lies elsewhere, a moved one keeps it', async () => {
+test.skipIf(lacksRoot())('a copied directory gets a copy of data that lies elsewhere, a moved one keeps it', async () => {
   await chmod(base, 0o700);
   const [original, copy, moved] = ['closed', 'copy', 'moved'].map((name) => join(base, name));
   await mkdir(original!, { mode: 0o700 });
@@ -99,7 +100,7 @@ test.runIf(process.getuid?.() === 0)('a copied directory gets a copy of data tha
   }
 });
 
-test.runIf(process.getuid?.() === 0)(
+test.skipIf(lacksRoot())(
   'data comes home when the cluster stops, so the directory can be copied, replaced and removed as a whole',
   async () => {
     await chmod(base, 0o700);

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { roleConfigs } from '../../infra/config.ts';
 import { connectionOptions } from '../../infra/temporal/connect.ts';
 import { temporalFromEnvironment } from '../../infra/temporal-config.ts';
+import { lacksLinux } from '../helpers/requirements.ts';
 
 const env = {
   FEITIAN_CLUSTER: 'home',
@@ -203,7 +204,7 @@ describe('Temporal of the environment', () => {
       });
     });
 
-    test.runIf(process.platform === 'linux')("the user's own file completes TEMPORAL_ADDRESS, and chooses no server alone", async () => {
+    test.skipIf(lacksLinux())("the user's own file completes TEMPORAL_ADDRESS, and chooses no server alone", async () => {
       const own = { XDG_CONFIG_HOME: directory };
       expect(await read({ ...own, TEMPORAL_ADDRESS: 'there:7233' })).toMatchObject({ address: 'there:7233', apiKey: 'usual-key' });
       expect(await read(own)).toBeUndefined();

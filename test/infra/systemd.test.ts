@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { skipWithout } from '../helpers/programs.ts';
+import { lacks } from '../helpers/requirements.ts';
 import { feitian } from './feitian.ts';
 
 let root: string;
@@ -47,7 +47,7 @@ test('a unit has the flags and variables in a file that only root reads, and sys
   // `npm run soak -- cgroups` tries these on a real cgroup v2.
   expect(tubo).toMatch(/^Delegate=yes$.*^ExecStopPost=.*echo -cpu -memory -pids/ms);
   expect(cluster).toContain(' up --nodes 2 --together --dir "/srv/100%% \\"fei\\" $$tian"\n');
-  if (!skipWithout('systemd-analyze', 'the check of units'))
+  if (!lacks('systemd-analyze'))
     expect(spawnSync('systemd-analyze', ['verify', ...units], { encoding: 'utf8' })).toMatchObject({
       status: 0,
       stderr: expect.not.stringContaining('feitian-'),

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../services/base/random.ts';
 import { isLinearizable, type Model, type Operation } from '../helpers/linearizability.ts';
+import { RUN_SEED } from '../helpers/seeds.ts';
 import { type Input, type Output, REGISTER } from './nuwa/work/registers.ts';
 
 /**
@@ -95,7 +96,7 @@ describe('a history', () => {
   });
 
   test('of any kind is judged as by one who tries every order', () => {
-    const seed = Number(process.env.SEED ?? 1 + Math.floor(Math.random() * 2 ** 30));
+    const seed = RUN_SEED;
     const random = seededRandom(seed);
     const verdicts = { yes: 0, no: 0 };
     for (let round = 0; round < 20_000; round++) {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { seeds } from '../helpers/seeds.ts';
+import { RUN_SEED, seeds } from '../helpers/seeds.ts';
 import { type SimulationReport, simulate } from './nuwa/simulate.ts';
 
 /**
@@ -35,7 +35,7 @@ describe('groups of Nuwa servers under faults', () => {
     expect(sum(reports, 'fenced')).toBeGreaterThan(0);
   });
 
-  const first = 1 + Math.floor(Math.random() * 2 ** 30);
+  const first = RUN_SEED;
   test(`${FRESH} fresh schedules, from seed ${first} on`, () => {
     runSeeds(first, FRESH);
   });

@@ -14,6 +14,7 @@ import { setName } from '../../../services/backup/core/sets.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { NuwaError } from '../../../services/nuwa/contract.ts';
 import { namesIn, newStore, newStoreDirectory, SMALL_PARTS, STORE_KINDS, smallFiles, textPieces } from '../../helpers/backup-store.ts';
+import { lacksMounts } from '../../helpers/requirements.ts';
 
 const STEPS = Object.keys(SAVE_STEPS) as SaveStep[];
 
@@ -158,7 +159,6 @@ describe.each(STORE_KINDS)('the activities of a backup into %s', (kind) => {
 });
 
 /** A disk of 1 MiB, which only root can make. */
-const canMount = process.getuid?.() === 0 && process.platform === 'linux';
 
 describe('a directory that backups cannot use', () => {
   let directory: string;
@@ -179,7 +179,7 @@ describe('a directory that backups cannot use', () => {
     expect(failure).toMatchObject({ type: 'BadStore', message: expect.stringContaining('it is not a directory') });
   });
 
-  it.runIf(canMount)('is told to the workflow, which waits until it is mended', async () => {
+  it.skipIf(lacksMounts())('is told to the workflow, which waits until it is mended', async () => {
     await runProgram('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', directory], { timeoutMs: 10_000 });
     try {
       const store = openStore(directory);

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { copyStopped } from '../../../infra/backup/copy-stopped.ts';
 import { processStartTime } from '../../../services/base/process.ts';
+import { lacksLinux } from '../../helpers/requirements.ts';
 
 /** Writes the same number to two files, one after the other, as fast as it can: `b` is never ahead of `a`, and at most one behind. */
 const WRITER = `const { openSync, writeSync } = require('node:fs');
@@ -44,7 +45,7 @@ describe('files of a process that writes all the time', () => {
     await goesOn();
   });
 
-  it.skipIf(process.platform !== 'linux')('and it goes on when whoever copies is killed', async () => {
+  it.skipIf(lacksLinux())('and it goes on when whoever copies is killed', async () => {
     await goesOn();
     // A copy that does not end: into a pipe that nobody reads.
     await new Promise((resolve) => spawn('mkfifo', [join(directory, 'copy/a')]).once('exit', resolve));

@@ -14,7 +14,7 @@ import { DirectoryStore } from '../../../services/backup/client.ts';
 import type { DatabaseDump } from '../../../services/backup/core/manifest.ts';
 import { withPooler } from '../../helpers/pooler.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
-import { skipWithout } from '../../helpers/programs.ts';
+import { lacks } from '../../helpers/requirements.ts';
 
 describe('a dump of the database', () => {
   let server: TestPostgres;
@@ -120,41 +120,38 @@ describe('a dump of the database', () => {
     });
   });
 
-  it.skipIf(skipWithout('pgbouncer', 'backups through a pooler of connections'))(
-    'is the same through a pooler, and with other formats and time limits on the server',
-    async () => {
-      const [from, to] = [await newDatabase(), await newDatabase()];
-      await migrateDatabase(from);
-      await fill(from);
-      const direct = await dumpDatabase(from, store, 'sets/direct/postgres/');
-      for (const url of [from, to])
-        await onServer(url, async (sql) => {
-          const name = new URL(url).pathname.slice(1);
-          const settings = {
-            bytea_output: 'escape',
-            datestyle: 'German',
-            timezone: 'Asia/Shanghai',
-            idle_in_transaction_session_timeout: 50,
-          };
-          for (const [setting, value] of Object.entries(settings)) await sql.unsafe(`alter database ${name} set ${setting} = '${value}'`);
-        });
-      const pooler = await withPooler(server.url, 'transaction');
-      try {
-        // Longer than an idle transaction may take.
-        const onTable = async ({ table }: { table: string }) => void (table === 'pangu.inodes' && (await delay(100)));
-        const pooled = await dumpDatabase(pooler.urlOf(from), store, 'sets/pooled/postgres/', { onTable });
-        expect(pooled.tables.map(({ name, fingerprint }) => ({ name, fingerprint }))).toEqual(
-          direct.tables.map(({ name, fingerprint }) => ({ name, fingerprint })),
-        );
-        await loadDatabase(pooler.urlOf(to), store, pooled, { checkTables: true });
-        const attributes = pooled.tables.find(({ name }) => name === 'attributes')!;
-        expect(await loadTableBeside(pooler.urlOf(to), store, attributes)).toBe('restored.pangu_attributes');
-      } finally {
-        await pooler.stop();
-      }
-      expect((await contentOf(to))['pangu.inodes']).toEqual((await contentOf(from))['pangu.inodes']);
-    },
-  );
+  it.skipIf(lacks('pgbouncer'))('is the same through a pooler, and with other formats and time limits on the server', async () => {
+    const [from, to] = [await newDatabase(), await newDatabase()];
+    await migrateDatabase(from);
+    await fill(from);
+    const direct = await dumpDatabase(from, store, 'sets/direct/postgres/');
+    for (const url of [from, to])
+      await onServer(url, async (sql) => {
+        const name = new URL(url).pathname.slice(1);
+        const settings = {
+          bytea_output: 'escape',
+          datestyle: 'German',
+          timezone: 'Asia/Shanghai',
+          idle_in_transaction_session_timeout: 50,
+        };
+        for (const [setting, value] of Object.entries(settings)) await sql.unsafe(`alter database ${name} set ${setting} = '${value}'`);
+      });
+    const pooler = await withPooler(server.url, 'transaction');
+    try {
+      // Longer than an idle transaction may take.
+      const onTable = async ({ table }: { table: string }) => void (table === 'pangu.inodes' && (await delay(100)));
+      const pooled = await dumpDatabase(pooler.urlOf(from), store, 'sets/pooled/postgres/', { onTable });
+      expect(pooled.tables.map(({ name, fingerprint }) => ({ name, fingerprint }))).toEqual(
+        direct.tables.map(({ name, fingerprint }) => ({ name, fingerprint })),
+      );
+      await loadDatabase(pooler.urlOf(to), store, pooled, { checkTables: true });
+      const attributes = pooled.tables.find(({ name }) => name === 'attributes')!;
+      expect(await loadTableBeside(pooler.urlOf(to), store, attributes)).toBe('restored.pangu_attributes');
+    } finally {
+      await pooler.stop();
+    }
+    expect((await contentOf(to))['pangu.inodes']).toEqual((await contentOf(from))['pangu.inodes']);
+  });
 
   it('of an older version is loaded into the tables of that version, and newer migrations run over its rows', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'feitian-test-migrations-'));

@@ -20,6 +20,7 @@ import type { Objects } from '../../../services/ots/objects.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { archiveOf } from '../../helpers/archive-of.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
+import { lacks } from '../../helpers/requirements.ts';
 import { bareExt4, withExt4 } from '../../services/ecs/disk-layout-samples.ts';
 
 let cluster: PanguCluster;
@@ -47,11 +48,7 @@ afterAll(async () => {
   await rm(directory, { recursive: true });
 });
 
-function lacks(...programs: string[]): boolean {
-  const missing = programs.filter((program) => !findProgram(program));
-  if (missing.length > 0) console.warn(`skipped: tests of images that need ${missing.join(' and ')}`);
-  return missing.length > 0;
-}
+const lacksAny = (...programs: string[]): boolean => programs.filter((program) => lacks(program, Boolean(findProgram(program)))).length > 0;
 
 const disk = bareExt4(2 * MIB).fill(randomBytes(MIB), MIB);
 const objects = {
@@ -114,7 +111,7 @@ describe('a raw disk', () => {
   });
 
   for (const program of ['gzip', 'xz', 'zstd'])
-    test.skipIf(lacks(program))(`may be compressed with ${program}, but not cut off`, async () => {
+    test.skipIf(lacksAny(program))(`may be compressed with ${program}, but not cut off`, async () => {
       const compressed = tool(program, '-1', '-c', await local(disk));
       await expectRefusal(await local(compressed.subarray(0, 20)), 'cut off');
       await expectRefusal(await local(compressed.subarray(0, -2)), 'cut off');
@@ -155,12 +152,13 @@ describe('a refusal says what is wrong with', () => {
     await expectRefusal(url, 'could not be downloaded: it was cut off');
   });
 
-  test.skipIf(existsSync('/usr/sbin/xz'))('a missing program', () => {
-    const path = process.env.PATH;
-    vi.stubEnv('PATH', '');
-    onTestFinished(() => void vi.stubEnv('PATH', path));
-    expect(() => requirePrograms('read this image', ['xz'])).toThrow('apt-get install xz-utils');
-  });
+  if (!existsSync('/usr/sbin/xz'))
+    test('a missing program', () => {
+      const path = process.env.PATH;
+      vi.stubEnv('PATH', '');
+      onTestFinished(() => void vi.stubEnv('PATH', path));
+      expect(() => requirePrograms('read this image', ['xz'])).toThrow('apt-get install xz-utils');
+    });
 });
 
 test('Ctrl-C ends a download that hangs', async () => {
@@ -171,7 +169,7 @@ test('Ctrl-C ends a download that hangs', async () => {
   await expectRefusal(url, 'interrupted');
 });
 
-describe.skipIf(lacks('qemu-img'))('a qcow2 file', () => {
+describe.skipIf(lacksAny('qemu-img'))('a qcow2 file', () => {
   async function qcow2(...options: string[]): Promise<Buffer> {
     tool('qemu-img', 'convert', '-f', 'raw', '-O', 'qcow2', ...options, await local(disk), at('made.qcow2'));
     return readFile(at('made.qcow2'));
@@ -205,7 +203,7 @@ test('an export begins at its offset, and never replaces a file', async () => {
   expect((await readFile(at('out.raw'))).equals(disk.subarray(MIB))).toBe(true);
 });
 
-describe.skipIf(lacks(...tarPrograms(), 'debugfs', 'e2fsck'))('a tar', () => {
+describe.skipIf(lacksAny(...tarPrograms(), 'debugfs', 'e2fsck'))('a tar', () => {
   const system = archiveOf(
     { path: 'lib/systemd/systemd', mode: 0o755 },
     { path: 'sbin', type: 'SymbolicLink', linkpath: '/usr/sbin' },

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { lacks } from '../../helpers/requirements.ts';
 
 let directory: string;
 beforeAll(() => {
@@ -46,7 +47,7 @@ describe('a version that an app asks for', () => {
   });
 
   const hasPip = spawnSync('python3', ['-m', 'pip', '--version']).status === 0;
-  test.skipIf(!hasPip)('of Python too (skipped without pip)', () => {
+  test.skipIf(lacks('pip', hasPip))('of Python too', () => {
     expect(choose('python3', 'python-version.py', '>=3.6', 'pyproject.toml')).toBe('');
     expect(choose('python3', 'python-version.py', '==3.5.*', 'runtime.txt')).toMatch(
       /^feitian: runtime\.txt asks for Python 3\.5, which can't be had here; the app runs with Python 3\.\d+\.\d+/,

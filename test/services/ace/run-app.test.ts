@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { lacks } from '../../helpers/requirements.ts';
 
 let directory: string;
 /** Free a moment ago. */
@@ -25,7 +26,6 @@ const run = (...command: string[]): string => {
   const { stdout, stderr } = spawnSync('/bin/sh', ['.ace/run.sh', ...command], { cwd: directory, encoding: 'utf8', env });
   return stdout + stderr;
 };
-const hasPython = spawnSync('python3', ['--version']).status === 0;
 
 test('Node.js apps reach services by their names below localhost', () => {
   const script = "require('node:dns').promises.lookup('shop.localhost', { family: 4 }).then(({ address }) => console.log(address))";
@@ -35,7 +35,7 @@ test('Node.js apps reach services by their names below localhost', () => {
   expect(run('node', '-e', promisified)).toBe('127.0.0.1\n');
 });
 
-test.skipIf(!hasPython)('Python apps do too (skipped without python3)', () => {
+test.skipIf(lacks('python3'))('Python apps do too', () => {
   expect(run('python3', '-c', "import socket; print(socket.getaddrinfo('shop.localhost', 80, socket.AF_INET)[0][4][0])")).toBe(
     '127.0.0.1\n',
   );
@@ -57,7 +57,7 @@ describe('a server that listens at localhost is open to routers on other machine
     expect(run('node', '-e', script)).toBe('127.0.0.1\n');
   });
 
-  test.skipIf(!hasPython)('in Python (skipped without python3)', () => {
+  test.skipIf(lacks('python3'))('in Python', () => {
     const script = "import os, socket; s = socket.socket(); s.bind(('127.0.0.1', int(os.environ['PORT']))); print(s.getsockname()[0])";
     expect(run('python3', '-c', script)).toBe('0.0.0.0\n');
   });

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { keepFresh } from '../../../services/base/keep-fresh.ts';
 import { makeRuntimeDirectory } from '../../../services/base/runtime-directory.ts';
+import { lacksRoot } from '../../helpers/requirements.ts';
 
 afterEach(() => {
   vi.useRealTimers();
@@ -23,7 +24,7 @@ async function madeWithHome(home: string): Promise<string> {
   return removedLater(await makeRuntimeDirectory('feitian-test-'));
 }
 
-test.runIf(process.platform === 'linux' && process.getuid?.() === 0)('a runtime directory of root is in /run, and private', async () => {
+test.skipIf(lacksRoot())('a runtime directory of root is in /run, and private', async () => {
   const directory = removedLater(await makeRuntimeDirectory('feitian-test-'));
   expect(directory).toMatch(/^\/run\/feitian\/feitian-test-/);
   expect((await stat(directory)).mode & 0o777).toBe(0o700);

@@ -7,7 +7,7 @@ import { hasCode } from '../../../services/base/errors.ts';
 import { seededRandom } from '../../../services/base/random.ts';
 import { MIB } from '../../../services/ecs/contract.ts';
 import { findLayout } from '../../../services/ecs/images.ts';
-import { skipWithout } from '../../helpers/programs.ts';
+import { lacks } from '../../helpers/requirements.ts';
 import { seeds } from '../../helpers/seeds.ts';
 import { bareExt4, withBootCode, withExt4, withGpt, withTable } from './disk-layout-samples.ts';
 
@@ -50,7 +50,7 @@ test.each([
   await expect(layout(disk)).rejects.toMatchObject({ code: 'BadImage', message: expect.stringContaining(reason) });
 });
 
-describe.skipIf(skipWithout('mke2fs', 'the choice of a root partition'))('of a small and a large partition', () => {
+describe.skipIf(lacks('mke2fs'))('of a small and a large partition', () => {
   const [small, large] = [at(1, 2), at(3, 5)];
   type Content = (disk: Buffer, partition: typeof small) => void;
 

@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { QEMU } from '../../../services/ecs/core/qemu-arguments.ts';
 import { whyNoUserNamespaces } from '../../../services/ecs/core/user-namespaces.ts';
 import { bootProblem } from '../../../services/ecs/probe-node.ts';
-import { skipWithout } from '../../helpers/programs.ts';
+import { lacks } from '../../helpers/requirements.ts';
 
 const MODULE = new URL('../../../services/ecs/probe-node.ts', import.meta.url).href;
 
@@ -31,7 +31,7 @@ test.each([
 });
 
 describe('the trial boot', () => {
-  test.skipIf(skipWithout(QEMU, 'a trial boot'))('succeeds with a QEMU that works', async () => {
+  test.skipIf(lacks(QEMU))('succeeds with a QEMU that works', async () => {
     await expect.poll(() => bootProblem('emulation')).toBeUndefined();
   });
 

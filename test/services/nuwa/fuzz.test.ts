@@ -5,9 +5,8 @@ import { type Random, seededRandom } from '../../../services/base/random.ts';
 import { createKuafuClient } from '../../../services/kuafu/client.ts';
 import { nuwaService } from '../../../services/nuwa/contract.ts';
 import { nuwaPeerService } from '../../../services/nuwa/peer-contract.ts';
+import { RUN_SEED } from '../../helpers/seeds.ts';
 import { Harness, type NuwaServer } from './harness.ts';
-
-const SEED = Number(process.env.FEITIAN_SEED ?? Date.now() % 1_000_000);
 
 let harness: Harness;
 let server: NuwaServer;
@@ -112,9 +111,9 @@ function request(random: Random): Record<string, unknown> {
   );
 }
 
-describe(`a server (seed ${SEED})`, () => {
+describe(`a server (seed ${RUN_SEED})`, () => {
   it('answers whatever it is asked with a reply or an error that has a code, and lives', async () => {
-    const random = seededRandom(SEED);
+    const random = seededRandom(RUN_SEED);
     const kuafu = createKuafuClient({ log: silentLogger });
     harness.onClose(() => kuafu.close());
     await harness.rpc(server.address).openSession({ session: 's', ttlMs: 600_000, creator: 'fuzz' });
@@ -142,7 +141,7 @@ describe(`a server (seed ${SEED})`, () => {
     // Internal is what a bug is told as.
     expect(
       [...codes.keys()].filter((code) => /no code|Internal|Unavailable|DeadlineExceeded/.test(code)),
-      `seed ${SEED}`,
+      `seed ${RUN_SEED}`,
     ).toEqual([]);
     expect(codes.get('OK')).toBeGreaterThan(100);
     expect(codes.get('InvalidRequest')).toBeGreaterThan(100);
@@ -151,7 +150,7 @@ describe(`a server (seed ${SEED})`, () => {
   });
 
   it('lives through connections that send nonsense, and many that send nothing', async () => {
-    const random = seededRandom(SEED + 1);
+    const random = seededRandom(RUN_SEED + 1);
     const { port, hostname } = new URL(server.address.replace('tcp:', 'http:'));
     const sockets = Array.from({ length: 200 }, (_, i) => {
       const socket = connect(Number(port), hostname);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { skipWithout } from '../../helpers/programs.ts';
+import { lacks } from '../../helpers/requirements.ts';
 import { type OssUnderTest, REGION, startOss } from './oss-under-test.ts';
 
 /** Settings of the machine for AWS are not for this server. */
@@ -73,9 +73,8 @@ test('the AWS SDK writes, lists and reads keys of any text', async () => {
 });
 
 const hasBoto3 = spawnSync('python3', ['-c', 'import boto3']).status === 0;
-if (!hasBoto3) console.warn('skipped: object storage with boto3, since it is not installed');
 
-test.skipIf(!hasBoto3)('boto3 does the same, and goes on with an upload that was interrupted', async () => {
+test.skipIf(lacks('boto3', hasBoto3))('boto3 does the same, and goes on with an upload that was interrupted', async () => {
   const script = `
 import boto3, json, os, sys
 from botocore.config import Config
@@ -109,7 +108,7 @@ print('done')`;
   expect(stdout.trim()).toBe('done');
 });
 
-describe.skipIf(skipWithout('rclone', 'object storage with rclone'))('rclone', () => {
+describe.skipIf(lacks('rclone'))('rclone', () => {
   const rclone = (...more: string[]) => {
     const remote = `:s3,provider=Other,access_key_id=${oss.root.accessKeyId},secret_access_key=${oss.root.secret},region=${REGION},endpoint="${oss.endpoint}":`;
     return run('rclone', ['--config', '/dev/null', ...more.map((each) => each.replace('remote:', remote))]);
@@ -124,7 +123,7 @@ describe.skipIf(skipWithout('rclone', 'object storage with rclone'))('rclone', (
   });
 });
 
-describe.skipIf(skipWithout('s3cmd', 'object storage with s3cmd'))('s3cmd', () => {
+describe.skipIf(lacks('s3cmd'))('s3cmd', () => {
   const s3cmd = (...more: string[]) => {
     const host = oss.endpoint.slice('http://'.length);
     const keys = [`--access_key=${oss.root.accessKeyId}`, `--secret_key=${oss.root.secret}`, `--region=${REGION}`];

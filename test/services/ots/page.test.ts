@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
+import { lacks } from '../../helpers/requirements.ts';
 import { SECRET, withFront } from './front-under-test.ts';
 import { tableOf } from './tables-for-tests.ts';
 
@@ -30,6 +31,6 @@ it('the TypeScript program of the manual prints what it says', async () => {
 
 const python = ['python3', '/usr/bin/python3'].find((each) => spawnSync(each, ['-c', 'import boto3'], { env }).status === 0);
 
-it.skipIf(!python)('the Python program of the manual prints what it says, if boto3 is installed', async () => {
+it.skipIf(lacks('boto3', python !== undefined))('the Python program of the manual prints what it says', async () => {
   expect(await printedBy(python!, '-c', programIn('python'))).toBe("['milk', 'tea']\n");
 });

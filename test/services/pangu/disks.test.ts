@@ -7,15 +7,13 @@ import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { masterService } from '../../../services/pangu/master-contract.ts';
 import { FaultyDisks } from '../../helpers/faulty-disks.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
-import { mountSmallDisk, unmountDisk, whyNoMounts } from '../../helpers/small-disks.ts';
+import { lacksMounts } from '../../helpers/requirements.ts';
+import { mountSmallDisk, unmountDisk } from '../../helpers/small-disks.ts';
 
 const MIB = 1024 * 1024;
 
-const noMounts = whyNoMounts();
-if (noMounts) console.log(`the tests of several disks are skipped: ${noMounts}`);
-
 /** Three nodes of a rack each. n1 has three disks of 40 MiB, the others one of 120. */
-describe.skipIf(noMounts)('a cluster whose servers have several disks', () => {
+describe.skipIf(lacksMounts())('a cluster whose servers have several disks', () => {
   const root = mkdtempSync(join(tmpdir(), 'feitian-test-several-disks-'));
   const disk = (name: string): string => join(root, name);
   const calls = new FaultyDisks();

@@ -6,7 +6,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BLOCK_BYTES, type PanguClient } from '../../../services/pangu/contract.ts';
 import { masterService } from '../../../services/pangu/master-contract.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
-import { mountSmallDisk, unmountDisk, whyNoMounts } from '../../helpers/small-disks.ts';
+import { lacksMounts } from '../../helpers/requirements.ts';
+import { mountSmallDisk, unmountDisk } from '../../helpers/small-disks.ts';
 
 const MIB = 1024 * 1024;
 const withCode = (code: string) => expect.objectContaining({ code });
@@ -117,10 +118,7 @@ describe('when processes are killed', () => {
   });
 });
 
-const noMounts = whyNoMounts();
-if (noMounts) console.log(`the tests of full disks are skipped: ${noMounts}`);
-
-describe.skipIf(noMounts)('when disks are full', () => {
+describe.skipIf(lacksMounts())('when disks are full', () => {
   let cluster: PanguCluster;
   let pangu: PanguClient;
   const directory = mkdtempSync(join(tmpdir(), 'feitian-test-disks-'));

@@ -6,6 +6,7 @@ import { crc } from '../../../services/pangu/crc.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
 import { startPanguWriter } from '../../helpers/pangu-writer.ts';
 import { replicasOf } from '../../helpers/random-replicas.ts';
+import { RUN_SEED } from '../../helpers/seeds.ts';
 
 const KIB = 1024;
 const CHUNK_BYTES = 64 * KIB;
@@ -22,7 +23,7 @@ describe('random files when processes are killed', () => {
   });
   afterAll(() => cluster?.stop());
 
-  const seed = Number(process.env.FEITIAN_SEED ?? Math.floor(Math.random() * 1e9));
+  const seed = RUN_SEED;
   it(`are what a buffer would be, whatever is written, cut, read and killed (seed ${seed})`, async () => {
     const random = seededRandom(seed);
     let model = Buffer.alloc(0);

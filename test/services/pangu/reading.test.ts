@@ -7,6 +7,7 @@ import { LocalChunk } from '../../../services/pangu/client/local-chunk.ts';
 import type { ChunkLocation } from '../../../services/pangu/contract.ts';
 import { dataOffset } from '../../../services/pangu/core/chunk-format.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
+import { RUN_SEED } from '../../helpers/seeds.ts';
 
 const MIB = 1 << 20;
 
@@ -74,7 +75,7 @@ async function isReadFromDisk(readAt: (position: number) => Promise<Buffer>): Pr
 
 describe('a chunk server that stands still', () => {
   it('hardly shows: another replica is asked, and the one that is late is left alone', async () => {
-    const seed = Number(process.env.FEITIAN_TEST_SEED ?? randomBytes(4).readUInt32LE());
+    const seed = RUN_SEED;
     const random = seededRandom(seed);
     const reader = await cluster.pangu.open('/file', 'r');
     const slowest = async (reads: number): Promise<number> => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { lacks } from '../../../helpers/requirements.ts';
 import { type AgentUnderTest, ask, startAgentUnderTest } from './agent-under-test.ts';
 
 const run = promisify(execFile);
@@ -14,9 +15,8 @@ const mounted = await run('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', dis
   () => true,
   () => false,
 );
-if (!mounted) console.log('skipped: a small disk needs the right to mount a tmpfs');
 
-describe.skipIf(!mounted)('on a full disk', () => {
+describe.skipIf(lacks('the right to mount', mounted))('on a full disk', () => {
   let node: AgentUnderTest;
   beforeAll(async () => {
     node = await startAgentUnderTest({ dataDir: disk });

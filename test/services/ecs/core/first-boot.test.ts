@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import type { Machine } from '../../../../services/ecs/contract.ts';
 import { containerScriptOf, seedOf } from '../../../../services/ecs/core/first-boot.ts';
+import { lacksLinux } from '../../../helpers/requirements.ts';
 import { machineOf } from './records.ts';
 
 const ODD_KEY = `ssh-ed25519 AAAAown it's "$(touch /etc/run)" \`x\` %s \\n #: 飞天`;
@@ -20,7 +21,7 @@ test('the seed has the keys as they were given, and not the private login key', 
   expect(JSON.stringify(seed)).not.toContain('secret');
 });
 
-test.skipIf(process.platform !== 'linux')("a container is set up once, and its clone anew, without the source's login", async () => {
+test.skipIf(lacksLinux())("a container is set up once, and its clone anew, without the source's login", async () => {
   const root = await mkdtemp(join(tmpdir(), 'feitian-test-boot-'));
   onTestFinished(() => rm(root, { recursive: true }));
   await mkdir(join(root, 'etc'));

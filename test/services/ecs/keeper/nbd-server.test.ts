@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { type BlockDevice, serveNbd } from '../../../../services/ecs/keeper/nbd-server.ts';
-import { skipWithout } from '../../../helpers/programs.ts';
+import { lacks } from '../../../helpers/requirements.ts';
 
 const BYTES = 8 << 20;
 /** The greeting, and the two replies to the option `go`. */
@@ -53,32 +53,29 @@ const repliesOf = async (socket: Socket): Promise<Buffer> => (await buffer(socke
 const reply = (error: number, cookie: number): string =>
   `67446698${error.toString(16).padStart(8, '0')}${String(cookie).padStart(16, '0')}`;
 
-test.skipIf(skipWithout('qemu-io', 'the NBD server with QEMU as its client'))(
-  'QEMU writes and reads, many requests at a time',
-  async () => {
-    const { data, path, errors } = await serve();
-    const commands = [
-      'aio_write -P 1 0 4M',
-      'aio_write -P 2 4M 512',
-      'aio_write -P 3 5M 3M',
-      'aio_flush',
-      'read -P 1 1 4194303',
-      'read -P 3 5M 3M',
-      'discard 1M 1M',
-      'read -P 0 1M 1M',
-    ];
-    const { stdout } = await promisify(execFile)('qemu-io', [
-      '-f',
-      'raw',
-      '--discard=unmap',
-      ...commands.flatMap((each) => ['-c', each]),
-      `nbd+unix:///?socket=${path}`,
-    ]);
-    expect(stdout).not.toMatch(/fail/);
-    expect([0, 4 << 20, (4 << 20) + 512, BYTES - 1].map((position) => data[position])).toEqual([1, 2, 0, 3]);
-    expect(errors).toEqual([]);
-  },
-);
+test.skipIf(lacks('qemu-io'))('QEMU writes and reads, many requests at a time', async () => {
+  const { data, path, errors } = await serve();
+  const commands = [
+    'aio_write -P 1 0 4M',
+    'aio_write -P 2 4M 512',
+    'aio_write -P 3 5M 3M',
+    'aio_flush',
+    'read -P 1 1 4194303',
+    'read -P 3 5M 3M',
+    'discard 1M 1M',
+    'read -P 0 1M 1M',
+  ];
+  const { stdout } = await promisify(execFile)('qemu-io', [
+    '-f',
+    'raw',
+    '--discard=unmap',
+    ...commands.flatMap((each) => ['-c', each]),
+    `nbd+unix:///?socket=${path}`,
+  ]);
+  expect(stdout).not.toMatch(/fail/);
+  expect([0, 4 << 20, (4 << 20) + 512, BYTES - 1].map((position) => data[position])).toEqual([1, 2, 0, 3]);
+  expect(errors).toEqual([]);
+});
 
 test('refuses requests past the end and unknown commands, and goes on', async () => {
   const { data, path } = await serve();

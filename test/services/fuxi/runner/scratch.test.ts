@@ -7,6 +7,7 @@ import { seededRandom } from '../../../../services/base/random.ts';
 import { readBytesOf, ScratchFile } from '../../../../services/fuxi/runner/local-runs.ts';
 import { ShuffleOutput } from '../../../../services/fuxi/runner/output-shuffle.ts';
 import type { PanguFile } from '../../../../services/pangu/contract.ts';
+import { lacksRoot } from '../../../helpers/requirements.ts';
 
 let directory: string;
 beforeEach(() => {
@@ -54,7 +55,7 @@ test('runs share the memory there is', () => {
 });
 
 // A disk of a megabyte needs leave to mount one.
-describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('a full disk', () => {
+describe.skipIf(lacksRoot())('a full disk', () => {
   beforeEach(() => execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', directory]));
   afterEach(() => execFileSync('umount', [directory]));
 

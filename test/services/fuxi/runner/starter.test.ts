@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, describe, expect, test, vi } from 'vitest';
 import { type CommandProcess, type CommandStart, spawnCommand } from '../../../../services/fuxi/runner/command-process.ts';
 import { Starter } from '../../../../services/fuxi/runner/starter.ts';
+import { lacksLinux } from '../../../helpers/requirements.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'feitian-test-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -42,7 +43,7 @@ describe.each<[string, Start]>([
     expect(await run(start, ['cat'])).toMatchObject({ exitCode: 0, stdout: '' });
   });
 
-  test.runIf(process.platform === 'linux')('has no other descriptors, and ignores no signal', async () => {
+  test.skipIf(lacksLinux())('has no other descriptors, and ignores no signal', async () => {
     expect((await run(start, ['sh', '-c', 'cd /proc/$$/fd; ls -d ? 1?; true'], { input: '' })).stdout).toBe('0\n1\n2\n');
     expect((await run(start, ['grep', '^SigIgn', '/proc/self/status'])).stdout).toMatch(/\s0+\n/);
   });
@@ -63,7 +64,7 @@ describe.each<[string, Start]>([
   });
 });
 
-describe.runIf(process.platform === 'linux')('the starter', () => {
+describe.skipIf(lacksLinux())('the starter', () => {
   const parentOf = async (starter: Starter): Promise<number> => Number((await run(through(starter), ['sh', '-c', 'echo $PPID'])).stdout);
 
   test('is the parent of the commands, and reports its own death', async () => {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { QueryPlan, SqlFunction } from '../../../../services/fuxi/query-contract.ts';
 import { toJavaScript } from '../../../../services/fuxi/runner/without-types.ts';
+import { lacksRoot } from '../../../helpers/requirements.ts';
 import { failureOf, type NodeUnderTest, startNodeUnderTest } from '../runner/node-under-test.ts';
 import { runQuery, startQuery } from './run-query.ts';
 
@@ -185,7 +186,7 @@ test('a function that hangs ends with its query', async () => {
   await expect.poll(() => existsSync(`/proc/${pid}`)).toBe(false);
 });
 
-describe.runIf(process.getuid?.() === 0)('inside a fence', () => {
+describe.skipIf(lacksRoot())('inside a fence', () => {
   let fenced: NodeUnderTest;
   beforeAll(async () => {
     fenced = await startNodeUnderTest({ fence: true });

@@ -1,12 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openControlGroups } from '../../../../services/fuxi/tubo/control-groups.ts';
+import { lacks } from '../../../helpers/requirements.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 
 const hasGroups = process.getuid?.() === 0 && (await openControlGroups()) !== undefined;
 
-if (!hasGroups) console.warn('skipped: limits of the kernel inside a fence, since Tubo may make no control groups here');
-
-describe.runIf(hasGroups)('with control groups, inside a fence', () => {
+describe.skipIf(lacks('cgroup v2', hasGroups))('with control groups, inside a fence', () => {
   let node: NodeUnderTest;
   beforeAll(async () => {
     node = await startNodeUnderTest({ fence: true });

@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { claimUsers, openFence, USERS_OF_A_NODE } from '../../../../services/fuxi/tubo/fence.ts';
 import { areUsed } from '../../../../services/fuxi/tubo/free-users.ts';
+import { lacksLinux, lacksRoot } from '../../../helpers/requirements.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 
-test.runIf(process.platform === 'linux')('Tubos of one machine claim different users, and claims end with their process', async () => {
+test.skipIf(lacksLinux())('Tubos of one machine claim different users, and claims end with their process', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-users-'));
   // Other tests run programs as some of these users at the same time.
   const claim = () => claimUsers(directory, async () => false);
@@ -22,10 +23,9 @@ test.runIf(process.platform === 'linux')('Tubos of one machine claim different u
   await rm(directory, { recursive: true });
 });
 
-const isRoot = process.getuid?.() === 0 && process.platform === 'linux';
 const sh = (script: string) => ({ command: ['sh', '-c', script] });
 
-test.runIf(isRoot)('ids that others use are not claimed: those of processes, users, groups, services and containers', async () => {
+test.skipIf(lacksRoot())('ids that others use are not claimed: those of processes, users, groups, services and containers', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-users-'));
   const free = (await claimUsers(directory))!;
   await free.release();
@@ -40,13 +40,13 @@ test.runIf(isRoot)('ids that others use are not claimed: those of processes, use
 });
 
 test('a fence needs root, and directories that other users can reach', async () => {
-  if (!isRoot) return await expect(openFence('/')).rejects.toThrow('root');
+  if (lacksRoot()) return await expect(openFence('/')).rejects.toThrow('root');
   const closed = await mkdtemp(join(tmpdir(), 'feitian-closed-'));
   await expect(openFence(closed)).rejects.toThrow(`${closed} is closed to them`);
   await rm(closed, { recursive: true });
 });
 
-describe.runIf(isRoot)('inside a fence', () => {
+describe.skipIf(lacksRoot())('inside a fence', () => {
   let node: NodeUnderTest;
   beforeAll(async () => {
     node = await startNodeUnderTest({ fence: true });

@@ -7,9 +7,9 @@ import { FuxiError } from '../../../../services/fuxi/contract.ts';
 import { LOG_BEGINNING_BYTES, LOG_PART_BYTES } from '../../../../services/fuxi/runner/attempt-log.ts';
 import { killUser } from '../../../../services/fuxi/tubo/fence.ts';
 import { watchUse } from '../../../../services/fuxi/tubo/watch-use.ts';
+import { lacksRoot } from '../../../helpers/requirements.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 
-const isRoot = process.getuid?.() === 0 && process.platform === 'linux';
 const sh = (script: string) => ({ command: ['sh', '-c', script] });
 /** How many processes have this in their command line. It must not be in that of this process. */
 const running = (text: string): number => Number(spawnSync('pgrep', ['-fc', `^${text}`]).stdout.toString());
@@ -20,23 +20,26 @@ describe.each([
 ])('%s, a program', (_, fence) => {
   let node: NodeUnderTest;
   beforeAll(async () => {
-    if (isRoot || !fence) node = await startNodeUnderTest({ fence });
+    if (!fence || !lacksRoot()) node = await startNodeUnderTest({ fence });
   });
   afterAll(() => node?.stop());
 
-  test.runIf(isRoot || !fence)('that ignores SIGTERM and starts processes in sessions of their own is ended with all of them', async () => {
-    const seconds = fence ? 4_801 : 4_802;
-    const job = await node.job();
-    const abort = new AbortController();
-    const script = `trap '' TERM HUP INT; for i in 1 2 3 4 5 6 7 8 9 10 11 12; do setsid sleep ${seconds} & done; wait`;
-    const ended = job.run({ task: 'stays', program: sh(script), signal: abort.signal });
-    await expect.poll(() => running(`sleep ${seconds}`)).toBe(12);
-    abort.abort(new FuxiError('Killed', 'another attempt was first'));
-    expect(failureOf(await ended)).toMatchObject({ code: 'Killed', message: 'another attempt was first' });
-    await expect.poll(() => running(`sleep ${seconds}`)).toBe(0);
-  });
+  test.skipIf(fence && lacksRoot())(
+    'that ignores SIGTERM and starts processes in sessions of their own is ended with all of them',
+    async () => {
+      const seconds = fence ? 4_801 : 4_802;
+      const job = await node.job();
+      const abort = new AbortController();
+      const script = `trap '' TERM HUP INT; for i in 1 2 3 4 5 6 7 8 9 10 11 12; do setsid sleep ${seconds} & done; wait`;
+      const ended = job.run({ task: 'stays', program: sh(script), signal: abort.signal });
+      await expect.poll(() => running(`sleep ${seconds}`)).toBe(12);
+      abort.abort(new FuxiError('Killed', 'another attempt was first'));
+      expect(failureOf(await ended)).toMatchObject({ code: 'Killed', message: 'another attempt was first' });
+      await expect.poll(() => running(`sleep ${seconds}`)).toBe(0);
+    },
+  );
 
-  test.runIf(isRoot || !fence)('that writes without end to its log fills no disk, and its last words are told', async () => {
+  test.skipIf(fence && lacksRoot())('that writes without end to its log fills no disk, and its last words are told', async () => {
     const job = await node.job();
     const script = 'yes loud | head -c 40000000 >&2; echo "the end" >&2; exit 1';
     expect(failureOf(await job.run({ task: 'loud', program: sh(script) })).message).toMatch(/^exit code 1: .*the end/);
@@ -47,7 +50,7 @@ describe.each([
   });
 });
 
-describe.runIf(isRoot)('with a fence, a program', () => {
+describe.skipIf(lacksRoot())('with a fence, a program', () => {
   let node: NodeUnderTest;
   beforeAll(async () => {
     node = await startNodeUnderTest({ fence: true });
@@ -109,7 +112,7 @@ describe.runIf(isRoot)('with a fence, a program', () => {
   });
 });
 
-test.runIf(isRoot)('processes count by their user, wherever they are, and too many end the container', async () => {
+test.skipIf(lacksRoot())('processes count by their user, wherever they are, and too many end the container', async () => {
   const uid = 60_100;
   const script = 'for i in 1 2 3 4 5 6 7 8 9 10; do sleep 4805 > /dev/null 2>&1 & done';
   spawnSync('setsid', ['sh', '-c', script], { uid, gid: uid });

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { archiveOf } from '../../../helpers/archive-of.ts';
+import { lacksRoot } from '../../../helpers/requirements.ts';
 import { makeSmallImage } from '../../../helpers/small-image.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 
-const isRoot = process.getuid?.() === 0 && process.platform === 'linux';
 const sh = (script: string) => ({ command: ['sh', '-c', script] });
 const IMAGE = 'pangu://test/images/small.tar';
 
-describe.runIf(isRoot)('in an image', () => {
+describe.skipIf(lacksRoot())('in an image', () => {
   let node: NodeUnderTest;
   let directory: string;
   beforeAll(async () => {

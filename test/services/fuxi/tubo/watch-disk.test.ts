@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { mountSmallDisk, unmountDisk, whyNoMounts } from '../../../helpers/small-disks.ts';
+import { lacksMounts } from '../../../helpers/requirements.ts';
+import { mountSmallDisk, unmountDisk } from '../../../helpers/small-disks.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 
-const canMount = whyNoMounts() === undefined;
-describe.runIf(canMount).each([
+describe.skipIf(lacksMounts()).each([
   ['without a fence', false],
   ['with a fence', true],
 ])('%s', (_, fence) => {

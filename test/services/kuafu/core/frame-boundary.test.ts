@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { FRAME_BYTES_MAX, FRAME_KINDS, HEADER_BYTES, writeHeader } from '../../../../services/kuafu/core/frame.ts';
 import { FrameBoundary } from '../../../../services/kuafu/core/frame-boundary.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 function frameOf(bodyBytes: number): Buffer {
   const frame = Buffer.alloc(HEADER_BYTES + bodyBytes, 0xff);
@@ -19,7 +20,7 @@ test('a boundary is reached before the first byte, and where a frame ends', () =
 });
 
 test('the last of several is found, in whatever pieces frames come', () => {
-  const seed = Math.floor(Math.random() * 2 ** 31);
+  const seed = RUN_SEED;
   const random = seededRandom(seed);
   const frames = Array.from({ length: 200 }, () => frameOf(random.int(40)));
   const bytes = Buffer.concat(frames);

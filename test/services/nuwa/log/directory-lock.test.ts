@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { lockDirectory } from '../../../../services/nuwa/log/host.ts';
+import { lacksLinux } from '../../../helpers/requirements.ts';
 
 let dir: string;
 beforeEach(() => {
@@ -28,7 +29,7 @@ test('a directory is held by one process until it lets go', async () => {
   await (await lockDirectory(dir))();
 });
 
-test.skipIf(process.platform !== 'linux')('a process that was killed and not waited for holds nothing', async () => {
+test.skipIf(lacksLinux())('a process that was killed and not waited for holds nothing', async () => {
   // The shell leaves its child a zombie: it sleeps and never waits.
   const shell = spawn('sh', ['-c', 'sleep 1000 & echo $!; exec sleep 1000'], { stdio: ['ignore', 'pipe', 'inherit'] });
   try {

@@ -5,11 +5,10 @@ import { seededRandom } from '../../../../services/base/random.ts';
 import type { GroupConfig } from '../../../../services/nuwa/core/raft/types.ts';
 import type { Storage } from '../../../../services/nuwa/log/port.ts';
 import { restoreFiles } from '../../../../services/nuwa/log/restore.ts';
-import { sample, seeds } from '../../../helpers/seeds.ts';
+import { RUN_SEED, sample, seeds } from '../../../helpers/seeds.ts';
 import { DIR, entryOf, hostOf, Ledger, openOn } from './crash-run.ts';
 import { type Fate, MemoryFiles } from './memory-files.ts';
 
-const SEED = Number(process.env.SEED ?? 1 + Math.floor(Math.random() * 2 ** 30));
 const SMALL = { segmentBytesMax: 900 };
 
 /** Another server's snapshot, and up to where it reaches. */
@@ -80,7 +79,7 @@ const crashAt =
 
 describe('after a crash at every step of a life, whatever of what was not synced it leaves', () => {
   test('all that was acknowledged is there, the vote among it, and the server goes on', async () => {
-    const random = seededRandom(SEED);
+    const random = seededRandom(RUN_SEED);
     const steps = sample((await wholeLife()).map((_, i) => i + 1));
     let crashes = 0;
     for (const step of steps) {
@@ -98,7 +97,7 @@ describe('after a crash at every step of a life, whatever of what was not synced
         const left = files.afterCrash(how === 'some' ? random : how);
         const told = new Ledger();
         Object.assign(told, { acknowledged: ledger.acknowledged, underWay: ledger.underWay });
-        const where = `seed ${SEED}, crash at step ${step} (${files.calls.at(-1)}), ${how} left`;
+        const where = `seed ${RUN_SEED}, crash at step ${step} (${files.calls.at(-1)}), ${how} left`;
         await goesOn(left, told).catch((cause: unknown) => expect.fail(`${where}: ${cause}`));
       }
     }
@@ -107,7 +106,7 @@ describe('after a crash at every step of a life, whatever of what was not synced
 
   test('and at any step of the start after it', async () => {
     const steps = (await wholeLife()).length;
-    const random = seededRandom(SEED);
+    const random = seededRandom(RUN_SEED);
     for (let round = 0; round < seeds(60); round++) {
       const step = 1 + random.int(steps);
       const files = new MemoryFiles();
@@ -123,14 +122,14 @@ describe('after a crash at every step of a life, whatever of what was not synced
         if (started && !left.crashed) break;
         const told = new Ledger();
         Object.assign(told, { acknowledged: ledger.acknowledged, underWay: ledger.underWay });
-        const where = `seed ${SEED}, round ${round}, crash at step ${step} (${files.calls.at(-1)}), and at ${again} (${left.calls.at(-1)})`;
+        const where = `seed ${RUN_SEED}, round ${round}, crash at step ${step} (${files.calls.at(-1)}), and at ${again} (${left.calls.at(-1)})`;
         await goesOn(left.afterCrash(random), told).catch((cause: unknown) => expect.fail(`${where}: ${cause}`));
       }
     }
   });
 
   test('what a start found is there after the next crash too: it was read from what no sync had confirmed, and is relied on from then on', async () => {
-    const random = seededRandom(SEED);
+    const random = seededRandom(RUN_SEED);
     const steps = sample((await wholeLife()).map((_, i) => i + 1));
     let deaths = 0;
     for (const step of steps) {
@@ -143,7 +142,7 @@ describe('after a crash at every step of a life, whatever of what was not synced
       for (let turn = 0; turn < 20; turn++) await Promise.resolve();
       if (!files.crashed) continue;
       deaths++;
-      const where = `seed ${SEED}, the process dies at step ${step} (${files.calls.at(-1)})`;
+      const where = `seed ${RUN_SEED}, the process dies at step ${step} (${files.calls.at(-1)})`;
       const found = files.afterDeath();
       try {
         ledger.check(await openOn(found, SMALL));
@@ -176,7 +175,7 @@ describe('after a crash at every step of a life, whatever of what was not synced
       });
       await storage.close();
     };
-    const random = seededRandom(SEED);
+    const random = seededRandom(RUN_SEED);
     const outcomes = { refused: 0, empty: 0, whole: 0 };
     for (let step = 1; ; step++) {
       const files = new MemoryFiles();
@@ -187,7 +186,7 @@ describe('after a crash at every step of a life, whatever of what was not synced
       if (!files.crashed) break;
       for (const how of LEFT) {
         const left = files.afterCrash(how === 'some' ? random : how);
-        const where = `seed ${SEED}, crash at step ${step} (${files.calls.at(-1)}), ${how} left`;
+        const where = `seed ${RUN_SEED}, crash at step ${step} (${files.calls.at(-1)}), ${how} left`;
         const names = await left.list(DIR).catch(() => []);
         const problem = await whole(left).catch((error: Error) => error.message);
         if (problem === undefined) outcomes.whole++;

@@ -9,7 +9,7 @@ import { fileHeader, frameOf } from '../../../../services/nuwa/log/frame.ts';
 import { readEntries } from '../../../../services/nuwa/log/read-entries.ts';
 import { LogReader, SEGMENT_KIND } from '../../../../services/nuwa/log/read-log.ts';
 import { encodeWrites } from '../../../../services/nuwa/log/record.ts';
-import { seeds } from '../../../helpers/seeds.ts';
+import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 import { bytes } from '../core/tree/script.ts';
 
 const SALT = Buffer.from('12345678');
@@ -75,7 +75,7 @@ test('an entry that a snapshot has still voids those after it', async () => {
 });
 
 test('any history gives the entries that a log in memory would have', async () => {
-  const seed = Number(process.env.SEED ?? 1 + Math.floor(Math.random() * 2 ** 30));
+  const seed = RUN_SEED;
   const random: Random = seededRandom(seed);
   for (let round = 0; round < seeds(60); round++) {
     let log: Entry[] = [];

@@ -4,6 +4,7 @@ import { seededRandom } from '../../../../services/base/random.ts';
 import { packBytes } from '../../../../services/nuwa/core/tree/bytes.ts';
 import type { NodeRow } from '../../../../services/nuwa/core/tree/snapshot.ts';
 import { NodeRowsWriter, readNodeRows } from '../../../../services/nuwa/log/snapshot-rows.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 function back(bytes: Uint8Array): NodeRow[] {
   const rows: NodeRow[] = [];
@@ -52,7 +53,7 @@ test('a row with a value of 1 MiB comes back as it was', () => {
 });
 
 test('rows of any mixture come back as they were, frame after frame', () => {
-  const seed = Number(process.env.SEED ?? 1 + Math.floor(Math.random() * 2 ** 30));
+  const seed = RUN_SEED;
   const random = seededRandom(seed);
   const writer = new NodeRowsWriter();
   const number = (): number => Math.floor(2 ** random.int(53) * random.next());

@@ -12,7 +12,7 @@ import { nodeAt } from '../../../../services/nuwa/core/tree/state.ts';
 import { segmentFile } from '../../../../services/nuwa/log/files.ts';
 import type { Storage } from '../../../../services/nuwa/log/port.ts';
 import { openStorage } from '../../../../services/nuwa/log/storage.ts';
-import { sample, seeds } from '../../../helpers/seeds.ts';
+import { RUN_SEED, sample, seeds } from '../../../helpers/seeds.ts';
 import { bytes } from '../core/tree/script.ts';
 
 const CONFIG: GroupConfig = { members: [{ id: 'n1', address: 'tcp://a', role: 'voter' }] };
@@ -290,7 +290,7 @@ describe('a snapshot', () => {
 });
 
 test('whatever was written and confirmed is there after a crash at any point of a random history', async () => {
-  const seed = Number(process.env.SEED ?? 1 + Math.floor(Math.random() * 2 ** 30));
+  const seed = RUN_SEED;
   const random = seededRandom(seed);
   for (let round = 0; round < seeds(15); round++) {
     const from = join(dir, `round-${round}`);

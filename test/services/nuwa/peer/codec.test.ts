@@ -3,8 +3,8 @@ import { seededRandom } from '../../../../services/base/random.ts';
 import type { PeerMessage } from '../../../../services/nuwa/core/member/types.ts';
 import type { Entry, RaftMessage } from '../../../../services/nuwa/core/raft/types.ts';
 import { decodeMessages, encodeMessages } from '../../../../services/nuwa/peer/codec.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 
-const SEED = Number(process.env.FEITIAN_SEED ?? Date.now() % 1_000_000);
 const LARGE = Number.MAX_SAFE_INTEGER;
 
 const config = {
@@ -58,8 +58,8 @@ describe('messages between servers', () => {
     }
   });
 
-  it(`that are nonsense under a checksum that fits are refused, or are messages, but never more than there are bytes (seed ${SEED})`, () => {
-    const random = seededRandom(SEED);
+  it(`that are nonsense under a checksum that fits are refused, or are messages, but never more than there are bytes (seed ${RUN_SEED})`, () => {
+    const random = seededRandom(RUN_SEED);
     const whole = Buffer.from(encodeMessages(messages));
     for (let i = 0; i < 3_000; i++) {
       const content = Buffer.from(whole.subarray(0, whole.length - 4));
@@ -69,9 +69,9 @@ describe('messages between servers', () => {
       tail.writeUInt32BE(checksum(cut));
       const bytes = Buffer.concat([cut, tail]);
       try {
-        expect(decodeMessages(bytes).length, `seed ${SEED}, case ${i}`).toBeLessThan(bytes.length);
+        expect(decodeMessages(bytes).length, `seed ${RUN_SEED}, case ${i}`).toBeLessThan(bytes.length);
       } catch (error) {
-        expect(error, `seed ${SEED}, case ${i}`).toBeInstanceOf(Error);
+        expect(error, `seed ${RUN_SEED}, case ${i}`).toBeInstanceOf(Error);
       }
     }
   });

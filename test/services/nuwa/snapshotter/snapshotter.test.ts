@@ -11,6 +11,7 @@ import { loadSnapshot, writeSnapshot } from '../../../../services/nuwa/log/snaps
 import { makeSnapshotFile } from '../../../../services/nuwa/snapshotter/make.ts';
 import { runSnapshotter, type SnapshotOrder } from '../../../../services/nuwa/snapshotter/run.ts';
 import { eventually } from '../../../helpers/eventually.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { randomEntries } from '../core/tree/random-entries.ts';
 import { Harness } from '../harness.ts';
 import { CONFIG, entryOf, lived, writeFiles } from './orders.ts';
@@ -75,7 +76,7 @@ const goes = (pid: number): Promise<void> => eventually(() => expect(existsSync(
 describe('a snapshot that a process of its own makes', () => {
   test('is, byte by byte, what a server that lived through the log would have written', async () => {
     const config: GroupConfig = { members: [...CONFIG.members, { id: 'n2', address: 'tcp://b:1', role: 'learner' }] };
-    const seed = Number(process.env.SEED ?? 1 + Math.floor(Math.random() * 2 ** 30));
+    const seed = RUN_SEED;
     const commands = randomEntries(seededRandom(seed), 150);
     const entries = commands.map((each, i) => entryOf(i + 1, each));
     // A few that say nothing to the tree, one of them who is in the group.

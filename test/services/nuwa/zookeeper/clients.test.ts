@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { cacheDirectory } from '../../../../infra/setup/cache-directory.ts';
 import { runProgram } from '../../../../services/base/run-program.ts';
+import { lacks } from '../../../helpers/requirements.ts';
 import { Harness } from '../harness.ts';
 import { openDoors } from './doors.ts';
 
@@ -43,13 +44,13 @@ describe('unchanged ZooKeeper clients', () => {
   });
   afterAll(() => harness.close());
 
-  test.skipIf(!python)('kazoo: nodes, transactions, watches, ACLs and its recipes', async () => {
+  test.skipIf(lacks('pip with a registry', python !== undefined))('kazoo: nodes, transactions, watches, ACLs and its recipes', async () => {
     const script = fileURLToPath(new URL('kazoo-session.py', import.meta.url));
     const { stdout } = await runProgram('python3', [script, hosts], { timeoutMs: 50_000, env: { ...process.env, PYTHONPATH: python } });
     expect(stdout).toContain('all held');
   });
 
-  test.skipIf(!jars)("zkCli, ZooKeeper's own client in Java", async () => {
+  test.skipIf(lacks("ZooKeeper's Java client", jars !== undefined))("zkCli, ZooKeeper's own client in Java", async () => {
     const cli = async (...command: string[]): Promise<string> => {
       const args = ['-cp', jars!, 'org.apache.zookeeper.ZooKeeperMain', '-server', hosts, ...command];
       const { stdout, stderr } = await runProgram('java', args, { timeoutMs: 40_000 });

@@ -57,13 +57,14 @@ describe('a conversation about everything', () => {
   const harness = new Harness();
   afterAll(() => harness.close());
 
-  test.runIf(REWRITE)('is held with ZooKeeper itself', async () => {
-    const classPath = zookeeperClassPath();
-    if (!classPath) throw new Error('ZooKeeper is not installed here: apt install zookeeper');
-    const zookeeper = await startRealZookeeper(classPath);
-    harness.onClose(() => zookeeper.close());
-    writeFileSync(STORED, `${(await converse(zookeeper.address)).join('\n').trim()}\n`);
-  });
+  if (REWRITE)
+    test('is held with ZooKeeper itself', async () => {
+      const classPath = zookeeperClassPath();
+      if (!classPath) throw new Error('ZooKeeper is not installed here: apt install zookeeper');
+      const zookeeper = await startRealZookeeper(classPath);
+      harness.onClose(() => zookeeper.close());
+      writeFileSync(STORED, `${(await converse(zookeeper.address)).join('\n').trim()}\n`);
+    });
 
   test('goes with the door as it goes with ZooKeeper, but for what is listed here', async () => {
     const [door] = await openDoors(harness, 1);

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { seededRandom } from '../../../../services/base/random.ts';
 import { ERRORS, EVENTS, OPS } from '../../../../services/nuwa/zookeeper/protocol.ts';
 import type { Writer } from '../../../../services/nuwa/zookeeper/wire.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { Harness } from '../harness.ts';
 import { openDoors } from './doors.ts';
 import { figure, fourLetters, ZkClient } from './zk-client.ts';
@@ -192,7 +193,7 @@ describe('the ZooKeeper door of three servers', () => {
   });
 
   test('whatever comes over the wire, the server lives and other clients hear nothing of it', async () => {
-    const seed = Number(process.env.SEED ?? 1 + Math.floor(Math.random() * 2 ** 30));
+    const seed = RUN_SEED;
     const random = seededRandom(seed);
     const witness = await client(1, { timeoutMs: 60_000 });
     await witness.create('/witness', 'here');

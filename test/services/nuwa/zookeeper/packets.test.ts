@@ -2,8 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { Packets } from '../../../../services/nuwa/zookeeper/packets.ts';
 import { Malformed } from '../../../../services/nuwa/zookeeper/wire.ts';
-
-const SEED = Number(process.env.FEITIAN_SEED ?? Date.now() % 1_000_000);
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 function packet(body: Buffer): Buffer {
   const head = Buffer.alloc(4);
@@ -12,8 +11,8 @@ function packet(body: Buffer): Buffer {
 }
 
 describe('packets', () => {
-  it(`come out as they were sent, however they were cut on the way (seed ${SEED})`, () => {
-    const random = seededRandom(SEED);
+  it(`come out as they were sent, however they were cut on the way (seed ${RUN_SEED})`, () => {
+    const random = seededRandom(RUN_SEED);
     for (let round = 0; round < 200; round++) {
       const bodies = Array.from({ length: random.int(12) }, () => Buffer.alloc(random.int(random.int(3) === 0 ? 400 : 9), random.int(256)));
       const sent = Buffer.concat(bodies.map(packet));
@@ -25,7 +24,7 @@ describe('packets', () => {
         at = end;
         for (let next = packets.next(1_000); next; next = packets.next(1_000)) got.push(next.bytes(next.left));
       }
-      expect(got, `seed ${SEED}, round ${round}`).toEqual(bodies);
+      expect(got, `seed ${RUN_SEED}, round ${round}`).toEqual(bodies);
       expect(packets.begun).toBe(0);
     }
   });

@@ -8,6 +8,7 @@ import { DuckDBInstance } from '@duckdb/node-api';
 import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { messageOf } from '../../../../services/base/errors.ts';
+import { lacks } from '../../../helpers/requirements.ts';
 import { pythonPackages } from '../postgres/python-packages.ts';
 import { type CatalogueUnderTest, openCatalogue } from './open-catalogue.ts';
 
@@ -96,6 +97,6 @@ test.for<[string, unknown]>([
   ['without ids', [['7']]],
   ['empty', []],
 ])('pyiceberg reads: %s', ([name, expected], { skip }) => {
-  skip(missing !== undefined, missing);
+  skip(lacks('pyiceberg', missing === undefined), missing);
   expect(found[name]).toEqual(expected);
 });

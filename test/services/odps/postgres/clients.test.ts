@@ -8,6 +8,7 @@ import { messageOf } from '../../../../services/base/errors.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { type PostgresServer, servePostgres } from '../../../../services/odps/postgres/serve-postgres.ts';
 import { isInstalled } from '../../../helpers/programs.ts';
+import { lacks } from '../../../helpers/requirements.ts';
 import { type EngineUnderTest, ROOT, startEngine } from '../engine/engine-under-test.ts';
 import { GAMES } from './open-server.ts';
 import { pythonPackages } from './python-packages.ts';
@@ -83,11 +84,7 @@ describe('files and tables', () => {
   });
 });
 
-describe('psql', async () => {
-  const missing = await run('psql', ['--version']).then(
-    () => undefined,
-    (error) => messageOf(error),
-  );
+describe.skipIf(lacks('psql'))('psql', () => {
   const psql = (...commands: string[]) => run('psql', [url, '--no-psqlrc', '-At', ...commands.flatMap((command) => ['-c', command])]);
 
   test.for([
@@ -97,13 +94,11 @@ describe('psql', async () => {
     ['\\dn', 'public|ann\n'],
     ['select name, price from games where id = 2', 'n2|2.50\n'],
     ['\\copy (select id, name from games limit 2) to stdout with (format csv, header)', 'id,name\n0,n0\n1,n1\n'],
-  ])('%s', async ([command, expected], { skip }) => {
-    skip(missing !== undefined, missing);
+  ])('%s', async ([command, expected]) => {
     expect((await psql(command!)).stdout).toBe(expected);
   });
 
-  test('shows how a file was read', async ({ skip }) => {
-    skip(missing !== undefined, missing);
+  test('shows how a file was read', async () => {
     const { stdout, stderr } = await psql("select code from 'pangu://test/days.csv'");
     expect([stdout, stderr]).toEqual([
       '007\n',
@@ -111,8 +106,7 @@ describe('psql', async () => {
     ]);
   });
 
-  test('shows where the error is', async ({ skip }) => {
-    skip(missing !== undefined, missing);
+  test('shows where the error is', async () => {
     await expect(psql('select nothing from games')).rejects.toThrow(/LINE 1: select nothing from games\n {15}\^\nHINT/);
   });
 });
@@ -167,7 +161,7 @@ describe('Python', () => {
   };
 
   test.for(Object.entries(all))('%s', ([name, expected], { skip }) => {
-    skip(missing !== undefined, missing);
+    skip(lacks('Python drivers for Postgres', missing === undefined), missing);
     expect(results[name]).toEqual(expected);
   });
 });
@@ -183,7 +177,7 @@ describe('JDBC', () => {
   });
 
   test('lists tables, reads in steps, ends queries and gets values as they are', ({ skip }) => {
-    skip(lines.length === 0, 'there is no Java, or no driver for it (Debian: libpostgresql-jdbc-java)');
+    skip(lacks('Java with the JDBC driver of Postgres', driver !== undefined && isInstalled('java')));
     expect(lines).toEqual([
       'getTables: [games TABLE]',
       'getColumns: [id int4, name text, price numeric, played timestamp, tags _text]',

@@ -12,7 +12,8 @@ import { BLOCK_BYTES } from '../../../../services/pangu/contract.ts';
 import { crcsOf } from '../../../../services/pangu/core/blocks.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 import { FaultyDisks } from '../../../helpers/faulty-disks.ts';
-import { isMounted, makeReadOnly, mountSmallDisk, unmountDisk, whyNoMounts } from '../../../helpers/small-disks.ts';
+import { lacksMounts } from '../../../helpers/requirements.ts';
+import { isMounted, makeReadOnly, mountSmallDisk, unmountDisk } from '../../../helpers/small-disks.ts';
 
 const CAPACITY = 16 * BLOCK_BYTES;
 const withCode = (code: string) => expect.objectContaining({ code });
@@ -288,10 +289,7 @@ describe('a disk that returns errors', () => {
   });
 });
 
-const noMounts = whyNoMounts();
-if (noMounts) console.log(`the tests of mounted disks are skipped: ${noMounts}`);
-
-describe.skipIf(noMounts)('a mounted disk', () => {
+describe.skipIf(lacksMounts())('a mounted disk', () => {
   beforeEach(() => {
     for (const [name, mib] of [
       [a, 8],

@@ -16,7 +16,8 @@ import { BLOCK_BYTES } from '../../../../services/pangu/contract.ts';
 import { crcsOf } from '../../../../services/pangu/core/blocks.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 import { FaultyDisks } from '../../../helpers/faulty-disks.ts';
-import { isMounted, mountSmallDisk, unmountDisk, whyNoMounts } from '../../../helpers/small-disks.ts';
+import { lacksMounts } from '../../../helpers/requirements.ts';
+import { isMounted, mountSmallDisk, unmountDisk } from '../../../helpers/small-disks.ts';
 
 const CAPACITY = 64 * BLOCK_BYTES;
 const BYTES = randomBytes(20 * BLOCK_BYTES + 77);
@@ -167,10 +168,7 @@ describe('a chunk that moves to another disk of its server', () => {
   });
 });
 
-const noMounts = whyNoMounts();
-if (noMounts) console.log(`the test of balance between disks is skipped: ${noMounts}`);
-
-describe.skipIf(noMounts)('balance between the disks of a server', () => {
+describe.skipIf(lacksMounts())('balance between the disks of a server', () => {
   async function untilQuiet(store: ChunkStore, isDone: () => boolean): Promise<void> {
     const loop = startBalancingDisks({ store, clock: systemClock, log: silentLogger }, { intervalMs: 5, bytesPerSecond: 1e9 });
     await expect.poll(isDone, { interval: 20 }).toBe(true);

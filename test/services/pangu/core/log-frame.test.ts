@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { decodeFrames, encodeFrame, type LogFrame, marksOf } from '../../../../services/pangu/core/log-frame.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 const frame = (offset: number, ...calls: [string, number, number][]): LogFrame => ({
   offset,
@@ -25,7 +26,7 @@ describe('the frames of a log', () => {
       expect(found).toEqual(frames.slice(0, found.length));
       expect(found.length).toBeLessThan(3);
     }
-    const seed = Date.now() % 1_000_000;
+    const seed = RUN_SEED;
     const random = seededRandom(seed);
     for (let i = 0; i < 300; i++) {
       const torn = Buffer.from(encoded);

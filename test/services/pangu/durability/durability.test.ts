@@ -1,7 +1,7 @@
 import { it } from 'vitest';
 import { runDurability } from './run.ts';
 
-const SEEDS = process.env.FEITIAN_SEED ? [Number(process.env.FEITIAN_SEED)] : [1, 2];
+const SEEDS = [1, 2];
 
 it.for(SEEDS)(
   'no read is stale, and no disk that holds acknowledged data is given up (seed %i; longer: npm run soak -- pangu-durability)',

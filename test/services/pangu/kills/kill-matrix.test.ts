@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { KillRun } from './kill-run.ts';
 import { CELLS, tellCell } from './matrix.ts';
 
-const seed = Number(process.env.FEITIAN_SEED ?? Math.floor(Math.random() * 2 ** 30));
+const seed = RUN_SEED;
 const random = seededRandom(seed);
 /** All of them: npm run soak -- pangu-kills. */
 const some = CELLS.toSorted(() => random.next() - 0.5).slice(0, 2);

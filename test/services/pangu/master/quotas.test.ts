@@ -2,6 +2,7 @@ import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { inTransaction, rows } from '../../../../services/base/database.ts';
 import { newId } from '../../../../services/base/ids.ts';
+import { seededRandom } from '../../../../services/base/random.ts';
 import type { CallContext } from '../../../../services/kuafu/contract.ts';
 import { NOBODY } from '../../../../services/kuafu/guard-contract.ts';
 import { masterHandlers } from '../../../../services/pangu/master/handlers.ts';
@@ -9,6 +10,7 @@ import { find } from '../../../../services/pangu/master/tree/inodes.ts';
 import { lockQuotas, lockTree } from '../../../../services/pangu/master/tree/quotas.ts';
 import { move } from '../../../../services/pangu/master/tree/tree.ts';
 import { type TestMetadata, withMetadata } from '../../../helpers/pangu-metadata.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 let metadata: TestMetadata;
 let root: string;
@@ -158,8 +160,9 @@ describe('a quota', () => {
     for (const directory of directories) await metadata.directory(at(directory));
     await setQuota(root, { filesMax: 60 });
     await setQuota(at('/a'), { filesMax: 25 });
-    const pick = <T>(list: readonly T[]): T => list[Math.floor(Math.random() * list.length)]!;
-    const file = (): string => at(`${pick(directories)}/f${Math.floor(Math.random() * 8)}`);
+    const random = seededRandom(RUN_SEED);
+    const pick = <T>(list: readonly T[]): T => list[random.int(list.length)]!;
+    const file = (): string => at(`${pick(directories)}/f${random.int(8)}`);
     const step = (): Promise<unknown> =>
       pick([
         () => write(file(), 10),

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { runModel } from './run.ts';
 
-const seed = Number(process.env.FEITIAN_SEED ?? Math.floor(Math.random() * 2 ** 30));
+const seed = RUN_SEED;
 
 it(`all that was acknowledged is there, whatever dies, stands still, fills up or forgets meanwhile (seed ${seed}; longer: npm run soak -- pangu)`, async () => {
   const { counts, faults } = await runModel({ seed, seconds: 3, stepsMin: 80, areas: 3, rounds: 1, holdMs: 1_000 });

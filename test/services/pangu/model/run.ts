@@ -8,8 +8,8 @@ import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';
 import { createPangu, fsck } from '../../../../services/pangu/client.ts';
 import { masterService } from '../../../../services/pangu/master-contract.ts';
+import { canMount } from '../../../helpers/small-disks.ts';
 import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
-import { whyNoMounts } from '../../../helpers/small-disks.ts';
 import { appendToFile, readFile, setReplicas, writeFile } from './append-steps.ts';
 import { Area, type World } from './area.ts';
 import { WrongAnswer } from './contents.ts';
@@ -69,7 +69,7 @@ export async function runModel(options: ModelOptions): Promise<ModelReport> {
   const random = seededRandom(seed);
   const root = mkdtempSync(join(tmpdir(), 'feitian-model-'));
   const directories = NODES.map(({ id }) => join(root, id));
-  const unmount = whyNoMounts() ? undefined : mountDisks(directories, DISK_MIB);
+  const unmount = canMount() ? mountDisks(directories, DISK_MIB) : undefined;
   let cluster: PanguCluster | undefined;
   let sql: postgres.Sql | undefined;
   const areas: Area[] = [];

@@ -1,4 +1,5 @@
 /** What a keeper does to a real Postgres that runs with the settings of a database. */
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { chown, mkdtemp, realpath, rm } from 'node:fs/promises';
@@ -19,6 +20,7 @@ import { stateOf } from '../../../../services/rds/keeper/postmaster-file.ts';
 import { RULES_FILE, withPrivatePostgres } from '../../../../services/rds/keeper/private-postgres.ts';
 import { keepReadersGranted } from '../../../../services/rds/keeper/readers.ts';
 import { applyUsers } from '../../../../services/rds/keeper/users.ts';
+import { lacksLinux } from '../../../helpers/requirements.ts';
 import { shop } from '../core/records.ts';
 
 let home: Home;
@@ -141,7 +143,7 @@ describe('a user with the access read', () => {
   });
 });
 
-describe.runIf(process.platform === 'linux')('the processes of Postgres', () => {
+describe.skipIf(lacksLinux())('the processes of Postgres', () => {
   test('have nothing in /dev/shm', () => {
     const maps = postgresProcesses(home).map((pid) => readFileSync(`/proc/${pid}/maps`, 'utf8'));
     expect(maps.length).toBeGreaterThan(2);

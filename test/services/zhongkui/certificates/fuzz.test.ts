@@ -8,15 +8,14 @@ import { createRequest, readRequest } from '../../../../services/zhongkui/certif
 import { ALGORITHM, cryptoKeysOf, x509 } from '../../../../services/zhongkui/certificates/x509.ts';
 import { ZhongkuiError } from '../../../../services/zhongkui/contract.ts';
 import { parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
-import { seeds } from '../../../helpers/seeds.ts';
+import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 import { type AuthorityStage, stageAuthority } from './stage.ts';
 
 /**
  * Whatever comes over the wire, the answer is a refusal with a code and never anything else. What is mutated here is signed again with the token's key, so that it
  * reaches what reads it: a holder of a token is the one attacker who gets there.
  */
-const SEED = Number(process.env.FEITIAN_TEST_SEED ?? Date.now() % 1e9);
-const random = seededRandom(SEED);
+const random = seededRandom(RUN_SEED);
 const REFUSALS = ['JoinRefused', 'CertificateRefused'];
 
 let stage: AuthorityStage;
@@ -33,7 +32,7 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
     return 'none';
   } catch (error) {
     if (error instanceof ZhongkuiError) return error.code;
-    throw new Error(`seed ${SEED}: ${error instanceof Error ? error.stack : error}`);
+    throw new Error(`seed ${RUN_SEED}: ${error instanceof Error ? error.stack : error}`);
   }
 }
 
@@ -68,7 +67,7 @@ test('a mutated request for a certificate is refused', async () => {
   for (let i = 0; i < 150; i++) {
     const wrong = mutated(csr, random);
     if (wrong.equals(csr)) continue;
-    expect(REFUSALS, `seed ${SEED}, step ${i}: ${wrong.toString('hex')}`).toContain(await joinWith(wrong));
+    expect(REFUSALS, `seed ${RUN_SEED}, step ${i}: ${wrong.toString('hex')}`).toContain(await joinWith(wrong));
   }
   // And none of them used the token up.
   expect(await stage.store.useOf(parseJoinToken(token)!.id)).toBeUndefined();
@@ -80,7 +79,7 @@ test('bytes at random, deep nesting and much too much are refused, quickly', asy
   const samples = [Buffer.alloc(0), nested, indefinite, Buffer.alloc(5_000_000, 0x30), Buffer.from([0x30, 0x84, 0x7f, 0xff, 0xff, 0xff])];
   for (let i = 0; i < 40; i++) samples.push(Buffer.from(Array.from({ length: random.int(200) }, () => random.int(256))));
   const startedMs = performance.now();
-  for (const sample of samples) expect(REFUSALS, `seed ${SEED}`).toContain(await joinWith(sample));
+  for (const sample of samples) expect(REFUSALS, `seed ${RUN_SEED}`).toContain(await joinWith(sample));
   expect(performance.now() - startedMs).toBeLessThan(30_000);
 });
 
@@ -92,12 +91,13 @@ test('mutated tokens, ids and proofs are refused', async () => {
     expect(await codeOf(stage.ask.join({ token: wrong, csr, proof }))).toBe('JoinRefused');
   for (let i = 0; i < 60; i++) {
     const wrong = mutated(proof, random);
-    if (!wrong.equals(proof)) expect(await codeOf(stage.ask.join({ token: id, csr, proof: wrong })), `seed ${SEED}`).toBe('JoinRefused');
+    if (!wrong.equals(proof))
+      expect(await codeOf(stage.ask.join({ token: id, csr, proof: wrong })), `seed ${RUN_SEED}`).toBe('JoinRefused');
   }
   const text = Buffer.from(token);
   for (let i = 0; i < 60; i++) {
     const wrong = mutated(text, random).toString('latin1');
-    if (wrong !== token) expect(REFUSALS, `seed ${SEED}: ${wrong}`).toContain(await codeOf(stage.joined('node-9', { token: wrong })));
+    if (wrong !== token) expect(REFUSALS, `seed ${RUN_SEED}: ${wrong}`).toContain(await codeOf(stage.joined('node-9', { token: wrong })));
   }
 });
 
@@ -111,7 +111,7 @@ test('mutated certificates and proofs are no renewal', async () => {
     if (wrong.equals(der)) continue;
     const request = { certificate: pemOf(wrong), csr };
     const proof = proveRenewal('local', current.key, request);
-    expect(await codeOf(stage.ask.renew({ ...request, proof })), `seed ${SEED}, step ${i}`).toBe('CertificateRefused');
+    expect(await codeOf(stage.ask.renew({ ...request, proof })), `seed ${RUN_SEED}, step ${i}`).toBe('CertificateRefused');
   }
   const request = { certificate: current.certificate, csr };
   for (const proof of [new Uint8Array(0), new Uint8Array(64), new Uint8Array(72).fill(0x30), sign('sha256', csr, current.key)])

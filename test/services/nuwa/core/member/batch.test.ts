@@ -2,9 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type Random, seededRandom } from '../../../../../services/base/random.ts';
 import { type CommandBatch, decodeBatch, decodeHead, encodeBatch } from '../../../../../services/nuwa/core/member/batch.ts';
 import type { Change, Check, Command, Write } from '../../../../../services/nuwa/core/tree/command.ts';
-import { seeds } from '../../../../helpers/seeds.ts';
-
-const SEED = Number(process.env.FEITIAN_SEED ?? Date.now() % 1_000_000);
+import { RUN_SEED, seeds } from '../../../../helpers/seeds.ts';
 
 /** An absent option and one that is off mean the same to the tree; bytes are compared by what they hold. */
 function plain(value: unknown): unknown {
@@ -85,13 +83,13 @@ function randomBatch(random: Random): CommandBatch {
   return { origin: pick(TEXTS), firstId: signed(), commands: Array.from({ length: random.int(12) }, command) };
 }
 
-describe(`a batch of commands (seed ${SEED})`, () => {
+describe(`a batch of commands (seed ${RUN_SEED})`, () => {
   it('comes back as it was, whatever is in it', () => {
-    const random = seededRandom(SEED);
+    const random = seededRandom(RUN_SEED);
     for (let i = 0; i < seeds(500); i++) {
       const batch = randomBatch(random);
       const bytes = encodeBatch(batch);
-      expect(plain(decodeBatch(bytes)), `seed ${SEED}, batch ${i}`).toEqual(plain(batch));
+      expect(plain(decodeBatch(bytes)), `seed ${RUN_SEED}, batch ${i}`).toEqual(plain(batch));
       expect(decodeHead(bytes)).toEqual({ origin: batch.origin, firstId: batch.firstId });
     }
   });

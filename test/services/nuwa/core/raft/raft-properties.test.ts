@@ -2,13 +2,12 @@ import { expect, test } from 'vitest';
 import { seeds } from '../../../../helpers/seeds.ts';
 import { RandomGroup } from './random-group.ts';
 
-/** Figure 3.2 of the dissertation, over schedules of all kinds of faults. SEED=n runs one, SEEDS=n as many from there on. */
-const SEED = Number(process.env.SEED ?? 1);
-const SEEDS = Number(process.env.SEEDS ?? (process.env.SEED ? 1 : seeds(200, 50)));
+/** Figure 3.2 of the dissertation, over schedules of all kinds of faults. */
+const SEEDS = seeds(200, 50);
 
 function runAll(servers: (seed: number) => number, changes: boolean): RandomGroup['seen'] {
   const total: Record<string, number> = {};
-  for (let seed = SEED; seed < SEED + SEEDS; seed++) {
+  for (let seed = 1; seed <= SEEDS; seed++) {
     const group = new RandomGroup({ seed, servers: servers(seed), changes });
     try {
       for (let i = 0; i < 10; i++) {
@@ -18,7 +17,7 @@ function runAll(servers: (seed: number) => number, changes: boolean): RandomGrou
       group.settle();
       group.checkLogs();
     } catch (error) {
-      throw new Error(`seed ${seed} (SEED=${seed} runs it alone): ${(error as Error).message}`, { cause: error });
+      throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
     }
     for (const [what, count] of Object.entries(group.seen)) total[what] = (total[what] ?? 0) + count;
   }

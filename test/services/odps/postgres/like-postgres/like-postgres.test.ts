@@ -3,6 +3,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { messageOf } from '../../../../../services/base/errors.ts';
 import { seededRandom } from '../../../../../services/base/random.ts';
+import { lacks } from '../../../../helpers/requirements.ts';
 import { firstDifference, type Servers, startServers } from './compare.ts';
 import { DRIVERS, type Driver, openDriver, type Step } from './drivers.ts';
 import { transactionSteps, valueSteps } from './random-steps.ts';
@@ -26,7 +27,10 @@ describe.for(DRIVERS)('through %s, a real Postgres has the same outcomes', (name
     ['values', valueSteps, 2],
     ['transactions', transactionSteps, 50],
   ] as const)('for random %s', { timeout: 300_000 }, async ([kind, generate, size], { skip }) => {
-    const driver = await openDriver(name).catch((error) => skip(`no packages for Python: ${messageOf(error)}`));
+    const driver = await openDriver(name).catch((error) => {
+      lacks('Python drivers for Postgres', false);
+      return skip(messageOf(error));
+    });
     onTestFinished(() => driver.close());
     const steps = generate(seededRandom(DRIVERS.indexOf(name)), `${kind}_${name}`, size);
     expect(await firstDifference(servers, driver, steps)).toBeUndefined();

@@ -8,6 +8,7 @@ import { LogChunk } from '../../../../../services/pangu/chunk/log/log-chunk.ts';
 import { BLOCK_BYTES } from '../../../../../services/pangu/contract.ts';
 import { dataOffset } from '../../../../../services/pangu/core/chunk-format.ts';
 import { marksOf } from '../../../../../services/pangu/core/log-frame.ts';
+import { RUN_SEED } from '../../../../helpers/seeds.ts';
 
 const CAPACITY = BLOCK_BYTES * 4;
 let directory: string;
@@ -68,7 +69,7 @@ describe('a chunk of a log', () => {
   });
 
   it('ends with a whole batch, whatever of the last ones did not reach the disk', async () => {
-    const seed = Date.now() % 1_000_000;
+    const seed = RUN_SEED;
     const random = seededRandom(seed);
     const { path, chunk, bytes, ends, file } = await grow(seed, 40);
     await file.close();

@@ -5,6 +5,7 @@ import { afterAll, describe, expect, it, vi } from 'vitest';
 import { type Random, seededRandom } from '../../../../../services/base/random.ts';
 import { RandomStore } from '../../../../../services/pangu/chunk/random/random-store.ts';
 import { randomDataOffset, regionBytes } from '../../../../../services/pangu/core/random-format.ts';
+import { RUN_SEED } from '../../../../helpers/seeds.ts';
 import { forgetUnsynced, losePower } from '../../../../helpers/torn-disk.ts';
 
 vi.mock('../../../../../services/pangu/chunk/disk.ts', async (original) => {
@@ -147,9 +148,7 @@ const reopened = (copy: string) => async (model: Model) => {
   rmSync(copy, { recursive: true, force: true });
 };
 
-const SEEDS = process.env.FEITIAN_SEED
-  ? [Number(process.env.FEITIAN_SEED)]
-  : Array.from({ length: 2 }, () => Math.floor(Math.random() * 1e9));
+const SEEDS = [RUN_SEED, RUN_SEED + 1];
 
 describe('a store of chunks that are written anywhere', () => {
   it.each(SEEDS)('has every acknowledged write after the process was killed (seed %i)', async (seed) => {

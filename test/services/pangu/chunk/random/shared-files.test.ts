@@ -21,7 +21,9 @@ import { seededRandom } from '../../../../../services/base/random.ts';
 import { RandomStore } from '../../../../../services/pangu/chunk/random/random-store.ts';
 import { decodeState, randomDataOffset, regionOffset } from '../../../../../services/pangu/core/random-format.ts';
 import { crc } from '../../../../../services/pangu/crc.ts';
-import { mountSmallDisk, unmountDisk, whyNoMounts } from '../../../../helpers/small-disks.ts';
+import { lacksMounts } from '../../../../helpers/requirements.ts';
+import { RUN_SEED } from '../../../../helpers/seeds.ts';
+import { mountSmallDisk, unmountDisk } from '../../../../helpers/small-disks.ts';
 
 const CAPACITY = 256 * 1024;
 const FIRST = randomBytes(CAPACITY);
@@ -212,7 +214,7 @@ describe('chunks that share a file', () => {
     await store.close();
   });
 
-  it.skipIf(whyNoMounts())('refuse a write if the copy does not fit, and other chunks can still be written', async () => {
+  it.skipIf(lacksMounts())('refuse a write if the copy does not fit, and other chunks can still be written', async () => {
     const path = newDirectory();
     mountSmallDisk(path, 2);
     try {
@@ -230,7 +232,7 @@ describe('chunks that share a file', () => {
     }
   });
 
-  const seed = Number(process.env.FEITIAN_SEED ?? Math.floor(Math.random() * 1e9));
+  const seed = RUN_SEED;
   it(`behave like copies, whatever is cloned, written, cut, read and deleted at the same time (seed ${seed})`, async () => {
     const random = seededRandom(seed);
     let store = await withSource();

@@ -1,0 +1,7 @@
+/** The requirements that CI may lack, each with its reason. Any other missing requirement fails the run. */
+export const OPTIONAL_IN_CI: Readonly<Record<string, string>> = {
+  KVM: 'CI runs in a virtual machine without nested virtualisation.',
+  'cgroup v2': 'CI cannot delegate control groups. `npm run soak -- cgroups` tests them in a virtual machine.',
+  'a user other than root': 'CI runs as root, for whom every file is readable.',
+  'a recent PgBouncer': 'Debian 12 has 1.18, and conda-forge has none. The refusal of an old version is tested instead.',
+};

@@ -1,0 +1,24 @@
+/** Which test files belong to which suite. That never depends on the speed of the computer. */
+import { readFileSync } from 'node:fs';
+import { isAbsolute, normalize, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { filesBelow } from '../helpers/source-files.ts';
+
+export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
+
+/** The npm script of each suite. */
+export const COMMANDS = { quick: 'npm test', all: 'npm run test:all', clusters: 'npm run test:clusters' } as const;
+export type Suite = keyof typeof COMMANDS;
+
+/** The files that `npm test` leaves out, with their rough duration in seconds. */
+export const SLOW_FILES: Readonly<Record<string, number>> = JSON.parse(readFileSync(new URL('slow-files.json', import.meta.url), 'utf8'));
+
+export const isClusterTest = (file: string): boolean => file.startsWith('test/cluster/');
+
+/** A filter is a part of a path. It selects slow files too, so that `npm test -- FILE` runs any file. */
+export function filesOf(suite: Suite, filters: readonly string[]): string[] {
+  const all = filesBelow(ROOT, 'test').filter((file) => file.endsWith('.test.ts') && (suite !== 'clusters' || isClusterTest(file)));
+  if (filters.length === 0) return suite === 'quick' ? all.filter((file) => !(file in SLOW_FILES)) : all;
+  const parts = filters.map((filter) => (isAbsolute(filter) ? relative(ROOT, filter) : normalize(filter)).replace(/:\d+$/, ''));
+  return all.filter((file) => parts.some((part) => file.includes(part)));
+}
