@@ -1,4 +1,4 @@
-/** Makes the files for one server of a new group from a snapshot, with services/nuwa/log/restore.ts. */
+/** Creates the files for one server of a new Nuwa group from a snapshot. */
 import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { messageOf } from '../../services/base/errors.ts';
 import { type Logger, silentLogger } from '../../services/base/log.ts';

@@ -14,7 +14,7 @@ export function findCluster(name: string, from: string = process.cwd()): string 
 function holdsCluster(directory: string): boolean {
   try {
     const names = readdirSync(directory);
-    // Only accept our own directories. In a shared one such as /tmp, another user could plant a cluster that our files would go to.
+    // Only accept directories that we own. In a shared one such as /tmp, another user could plant a cluster to receive our files.
     return (names.includes('cluster.json') || sortEntries(names).begun) && statSync(directory).uid === process.getuid?.();
   } catch {
     return false;

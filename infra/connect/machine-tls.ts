@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
 
-/** The certificate of a command: the one from the environment, as for roles, or else that of the cluster. */
+/** The TLS certificate that a command uses: from the same environment variables as for roles, or else the cluster's. */
 export function commandCertificate(cluster?: Pick<ClusterInfo, 'tls'>): ClusterInfo['tls'] {
   const { FEITIAN_TLS_CERTIFICATE: certificate, FEITIAN_TLS_KEY: key } = process.env;
   if (certificate && key) return { certificateFile: resolve(certificate), keyFile: resolve(key) };
@@ -10,7 +10,7 @@ export function commandCertificate(cluster?: Pick<ClusterInfo, 'tls'>): ClusterI
 
 let used: string | undefined;
 
-/** Switches this process to TLS. The certificate is reloaded from its files, where others renew it, so that a command can run for days. */
+/** Switches this process to TLS. The certificate is reloaded when another process renews its files, so a command can run for days. */
 export async function useCommandTls(cluster?: Pick<ClusterInfo, 'tls'>): Promise<void> {
   const files = commandCertificate(cluster);
   if (!files || used === files.certificateFile) return;
@@ -18,7 +18,7 @@ export async function useCommandTls(cluster?: Pick<ClusterInfo, 'tls'>): Promise
     import('../../services/zhongkui/client.ts'),
     import('../../services/kuafu/client.ts'),
   ]);
-  // Nobody has to close it, because it does not keep the process alive.
+  // Never closed, because it does not keep the process alive.
   useMachineTls(await openCertificateKeeper({ files }));
   used = files.certificateFile;
 }

@@ -1,7 +1,4 @@
-/**
- * The state of a group of Nuwa servers. Every server is asked about itself. What it says about other servers is only used for those that do not
- * answer.
- */
+/** Collects the state of a Nuwa group. Each server reports on itself; its view of the others is used only for those that do not answer. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import type { KuafuClient, ServiceClient } from '../../services/kuafu/contract.ts';
@@ -16,7 +13,7 @@ const STATUS_MS_MAX = 2_000;
 export interface ServerAnswer {
   address: string;
   status?: ServerStatus;
-  /** Why it did not answer. */
+  /** Why the server did not answer. */
   problem?: string;
   /** The server answered, but refused the caller. */
   refused?: true;
@@ -25,10 +22,7 @@ export interface ServerAnswer {
 export interface ServerView {
   id: string;
   address: string;
-  /**
-   * `silent`: does not answer. `outsider`: is a member of no group or of another group. `learner` and `outsider` take precedence over the role in
-   * Raft.
-   */
+  /** `silent`: does not answer. `outsider`: belongs to no group or to another group. `learner` and `outsider` override the Raft role. */
   state: ServerStatus['role'] | 'learner' | 'outsider' | 'silent';
   /** Log entries of the leader that this server has not applied; unknown without a leader. */
   lag?: number;

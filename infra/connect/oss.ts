@@ -10,11 +10,11 @@ export type Oss = ServiceClient<typeof ossService>;
 export const ossOf = ({ cluster, kuafu }: Pick<Membership, 'kuafu'> & { cluster: { name: string } }): Oss =>
   kuafu.service(ossService, `nuwa://${cluster.name}/${OSS_SERVICE}/`);
 
-/** Calls the administration of object storage. */
+/** Runs `use` with a client of the OSS admin service. */
 export const withOss = <T>(dir: string, use: (oss: Oss, cluster: string) => Promise<T>): Promise<T> =>
   inCluster(dir, (member) => use(ossOf(member), member.cluster.name));
 
-/** Verbs that ask the administration of object storage. */
+/** Wraps a command that needs the OSS admin service. */
 export const onOss = answerOn<Oss>(({ dir }, use) => withOss(dir, use));
 
 export function bucketTable(buckets: readonly BucketUsage[]): string {

@@ -8,7 +8,7 @@ export interface Ots extends Pick<ServiceClient<typeof otsService>, 'setLimit' |
   call<Answer>(action: string, request: object): Promise<Answer>;
 }
 
-/** Calls a front of the tables, with the rights of the user. */
+/** Runs `use` with a client of an OTS frontend, with the user's rights. */
 export function withOts<T>(dir: string, use: (ots: Ots, cluster: string) => Promise<T>): Promise<T> {
   return inCluster(dir, ({ cluster, kuafu }) => {
     const service = kuafu.service(otsService, `nuwa://${cluster.name}/${OTS_SERVICE}/`);
@@ -18,5 +18,5 @@ export function withOts<T>(dir: string, use: (ots: Ots, cluster: string) => Prom
   });
 }
 
-/** Verbs that ask a front. */
+/** Wraps a command that needs an OTS client. */
 export const onOts = answerOn<Ots>(({ dir }, use) => withOts(dir, use));

@@ -1,4 +1,4 @@
-/** Shows how a workflow goes, through queries until it has ended. They add nothing to its history. */
+/** Follows a workflow's progress by polling queries until it ends. Queries add nothing to the workflow's history. */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
@@ -22,7 +22,7 @@ export function queryProgress<Progress>(handle: WorkflowHandle, timeoutMs?: numb
   return ask(handle, 'progress', timeoutMs);
 }
 
-/** Sends an update. If the workflow refuses it, the error is the workflow's own. */
+/** Sends an update. If the workflow rejects it, throws the workflow's own error without Temporal's wrapper. */
 export async function sendUpdate(handle: WorkflowHandle, name: string, args: unknown[] = []): Promise<void> {
   await handle.executeUpdate(name, { args: args as [unknown] }).catch((error: Error) => {
     throw error.name === 'WorkflowUpdateFailedError' && error.cause instanceof Error ? error.cause : error;
@@ -57,7 +57,7 @@ interface FollowOptions {
 }
 
 /**
- * Calls `look` again and again, the last time after the workflow has ended. Stops earlier when `look` returns true or the signal aborts.
+ * Calls `poll` repeatedly, the last time after the workflow has ended. Stops early if `poll` returns true or the signal aborts.
  * @returns whether the workflow has ended
  */
 export async function followWorkflow(
@@ -81,7 +81,7 @@ export async function followWorkflow(
   }
 }
 
-/** Passes the progress of a workflow to `seen`, as `followWorkflow` does with its own function. */
+/** Like `followWorkflow`, but queries the workflow's progress and passes it to `onProgress`. */
 export function followProgress<Progress>(
   handle: WorkflowHandle,
   seen: (progress: Progress) => boolean | undefined | Promise<undefined>,

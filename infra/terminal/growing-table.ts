@@ -1,7 +1,7 @@
 import { widthOf } from '../../services/base/columns.ts';
 import { type Column, columnOf, renderTable } from './table.ts';
 
-/** Rows that are formatted together. Columns never get narrower, so that the batches of a long list stay aligned. */
+/** Rows per batch. Columns never get narrower, so that the batches of a long list stay aligned. */
 const ROWS = 1_000;
 
 /** A table of any length, written in batches of a thousand rows. */

@@ -1,4 +1,7 @@
-/** Names what a restore has paused, with the command that resumes it. The commands have `--dir`, because the original may be the cluster that they would find. */
+/**
+ * Describes what a restore has paused, with the commands that resume it. These include `--dir`, because they could otherwise find the original
+ * cluster.
+ */
 import { resolve } from 'node:path';
 import { BACKUP_WORKFLOW } from '../../../services/backup/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
@@ -9,13 +12,13 @@ import { scheduledJob } from '../../temporal/job-schedules.ts';
 import { type PausedWork, pausedWork } from '../../temporal/paused-work.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
 
-/** The id of expiry in `feitian restored resume`. */
+/** The id under which `feitian restored resume` accepts data expiry (lifecycle rules, TTLs). */
 export const EXPIRY = 'expiry';
 
 export const LEFT_OUT_SINCE_BACKUP =
   'scheduled times since the backup are left out. For those that the original has not run, see: feitian job schedules backfill --help';
 
-/** So that `status` also answers while Temporal hangs. */
+/** Timeout for Temporal, so that `status` answers even while Temporal hangs. */
 const ASK_MS_MAX = 10_000;
 
 const command = (dir: string, ...words: string[]): string => `feitian ${shellWords([...words, '--dir', resolve(dir)])}`;
@@ -24,8 +27,7 @@ export function pausedProblems({ schedules, workflows }: PausedWork, dir: string
   const ofSchedules = schedules.map((schedule) => {
     const job = scheduledJob(schedule);
     const resume = job === undefined ? ['restored', 'resume', schedule.scheduleId] : ['job', 'schedules', 'resume', job];
-    const first =
-      schedule.workflowType === BACKUP_WORKFLOW ? 'take over the place of the backups (feitian backup PLACE --take-over), then ' : '';
+    const first = schedule.workflowType === BACKUP_WORKFLOW ? 'take over the backup store (feitian backup STORE --take-over), then ' : '';
     return {
       problem: `the schedule ${job === undefined ? schedule.scheduleId : `of ${job}`} is paused since the restore`,
       advice: `if the original is gone, ${first}resume it: ${command(dir, ...resume)}`,

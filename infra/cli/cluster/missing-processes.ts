@@ -1,4 +1,4 @@
-/** The processes that a cluster needs, and that Nuwa does not know. */
+/** Finds processes that a cluster needs but that are not registered in Nuwa. */
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import type { ProcessStatus } from '../../cluster/events.ts';
@@ -15,7 +15,7 @@ const WITHOUT: Partial<Record<RoleName, string>> = {
   shennong: 'alerts and jobs leave no record',
 };
 
-/** For a cluster without a launcher. @returns one line for each, with what to do */
+/** Checks a cluster without a launcher. @returns one line per missing process, with advice */
 export async function describeMissingProcesses({ cluster, nuwa }: Membership, processes: readonly RegisteredProcess[]): Promise<string[]> {
   const runs = (role: string, node?: string): boolean =>
     processes.some((each) => each.roles.includes(role) && (node === undefined || each.node === node));
@@ -27,20 +27,20 @@ export async function describeMissingProcesses({ cluster, nuwa }: Membership, pr
   };
   const nodes = (await childrenOf(nuwa, NODES_PATH)).map(({ path }) => path.slice(NODES_PATH.length + 1));
   return [
-    ...Object.entries(needed).flatMap(([role, effect]) => (runs(role) ? [] : `no ${role} runs, so ${effect}. Start it on its machine`)),
+    ...Object.entries(needed).flatMap(([role, effect]) => (runs(role) ? [] : `no ${role} runs, so ${effect}. Start it on its host`)),
     ...nodes.flatMap((node) => {
       const missing = ['pangu-chunk', 'tubo'].filter((role) => !runs(role, node));
       return missing.length === 0
         ? []
-        : `${node} has no ${missing.join(' and no ')}: it is down, hangs, or is cut off. Start it on its machine`;
+        : `${node} has no ${missing.join(' and no ')}: it is down, hangs, or is cut off. Start it on its host`;
     }),
   ];
 }
 
-/** A process registers a moment after it is ready. */
+/** Grace period for a process to register after it has become ready. */
 const REGISTERS_MS = 15_000;
 
-/** The processes that a launcher holds to be ready, and that Nuwa does not know. Postgres, Temporal and the monitoring programs never register. */
+/** Processes that the launcher considers ready but that are not registered in Nuwa. Postgres, Temporal and monitoring never register. */
 export function silentProcesses(started: readonly ProcessStatus[], registered: readonly RegisteredProcess[]): ProcessStatus[] {
   const registers = (role: string): boolean => isRoleName(role) || role === 'masters' || role === 'node';
   return started.filter(

@@ -17,21 +17,21 @@ export interface LogChoice {
 
 export { instanceName };
 
-/** Whose log it is. `instance`: the name. */
+/** The instance that writes a log, by node and instance name. */
 interface Writer {
   node: string;
   instance: string;
 }
 
-/** The log of one instance, as far as it was printed. */
+/** The log of one instance, with the offset up to which it was printed. */
 interface Followed {
   read(offset: number, length: number): Promise<{ bytes: Buffer; totalBytes: number; marks?: LogMark[] | undefined }>;
   at: number;
 }
 
 /**
- * Prints the last lines of the logs of a service, and with `follow` what its instances write from then on, also those that start meanwhile. If none runs, prints
- * the logs that the last ones have left. Each line begins with its instance, unless there is only one.
+ * Prints the last lines of a service's logs. With `follow`, keeps printing new lines, also from instances that start later. If no instance runs,
+ * prints the logs of the last ones. Each line is prefixed with its instance, unless there is only one.
  */
 export async function printLogs(
   member: Membership,
@@ -72,7 +72,7 @@ export async function chosenInstances(member: Membership, choice: LogChoice): Pr
 const isChosen = ({ role, node }: LogChoice, writer: Writer): boolean =>
   (node === undefined || writer.node === node) && (role === undefined || writer.instance === role || roleIn(writer.instance) === role);
 
-/** Instances that no longer run. */
+/** Instances that have ended but still have logs. */
 async function writersBefore(member: Membership, choice: LogChoice): Promise<Writer[]> {
   const found = (await leftLogs(member, choice.application)).filter((each) => isChosen(choice, each));
   if (found.length > 0) return found;
@@ -96,12 +96,12 @@ async function open(
   return { read, at: await startOfLines({ read: async (offset, length) => (await read(offset, length)).bytes }, totalBytes, lines) };
 }
 
-/** `isLast`: nothing more will be read, so a line without an end is printed too. */
+/** Reads the new complete lines. With `isLast` there is no further read, so an unterminated last line is included. */
 async function newLines(followed: Followed, isLast: boolean): Promise<string[]> {
   const lines: string[] = [];
   for (;;) {
     const { bytes, totalBytes, marks } = await followed.read(followed.at, PIECE_BYTES);
-    // The log was moved aside, because it was full.
+    // The log was rotated.
     if (totalBytes < followed.at) {
       followed.at = 0;
       continue;
@@ -115,7 +115,7 @@ async function newLines(followed: Followed, isLast: boolean): Promise<string[]> 
   }
 }
 
-/** With marks, each line begins with its time and version, or `?`. Two versions write to one log while the old one finishes its requests. */
+/** With `marks`, prefixes each line with its time and version, or `?`. Two versions share a log while the old one drains. */
 function linesOf(bytes: Buffer, offset: number, marks: readonly LogMark[] | undefined): string[] {
   const lines: string[] = [];
   for (let from = 0, next = 0; from < bytes.length; ) {

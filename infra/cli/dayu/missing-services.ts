@@ -1,4 +1,4 @@
-/** Differences between what the services should run and what their nodes do run. */
+/** A difference between a service's desired state and what its nodes actually run. */
 
 import { resolve } from 'node:path';
 import { shellWords } from '../../../services/base/shell-words.ts';
@@ -16,11 +16,11 @@ export interface Difference {
   application: string;
   problem: string;
   advice: string;
-  /** The keeper of a database or machine is not healthy. The status of that database or machine says more. */
+  /** Set if the unhealthy instance is the keeper of a database or guest, whose own status command has more details. */
   isOfKeeper?: true;
 }
 
-/** What one agent says. `applications`: those that it knows it should run. */
+/** The report of one Dayu agent. `applications` are those that the agent knows it should run. */
 export interface AgentReport {
   node: string;
   instances: Instance[];
@@ -31,11 +31,11 @@ const LIMIT = { timeoutMs: AGENT_TIMEOUT_MS };
 
 export const describeDifference = ({ problem, advice }: Difference): string => `${problem}; ${advice}`;
 
-/** @returns one line for each service, with what to do */
+/** @returns one line per affected service, with advice */
 export const describeMissingServices = async (member: Membership, dir: string): Promise<string[]> =>
   (await findMissingServices(member, dir)).map(describeDifference);
 
-/** `given`: the applications to check. @default all */
+/** Compares the desired and actual state of the `given` applications, or of all. */
 export async function findMissingServices(member: Membership, dir: string, given?: readonly Application[]): Promise<Difference[]> {
   const applications = given ?? ((await dayuMasterOf(member).applications({}, LIMIT)).applications as Application[]);
   if (applications.length === 0) return [];
@@ -46,7 +46,7 @@ export async function findMissingServices(member: Membership, dir: string, given
   return applications.flatMap((each) => differenceOf(each, reports, { dir, isChanging: changing.includes(each) }) ?? []);
 }
 
-/** Those with a rollout by a person under way. The record of a terminated rollout still says that it runs. */
+/** The applications with a manual rollout in progress. Asks Temporal, because a terminated rollout is still recorded as running. */
 async function beingChanged(applications: readonly Application[], dir: string): Promise<Application[]> {
   const locked = applications.filter(({ rollout }) => rollout?.state === 'running' && !isAutomatic(rollout));
   if (locked.length === 0) return [];
@@ -64,7 +64,7 @@ export function differenceOf(
 ): Difference | undefined {
   const { application, placements, desired, rollout, stopped, held } = service;
   if (stopped || (isChanging && !desired)) return undefined;
-  // With `--dir`, because the original of a restored cluster may be the one that a command finds.
+  // Include `--dir`: without it, a command could find the original of a restored cluster instead.
   const command = (words: string): string => `feitian ${words} --dir ${shellWords([resolve(dir)])}`;
   const found = (problem: string, advice: string): Difference => ({ application, problem: `${application} ${problem}`, advice });
   const nodes = placements.map(({ node }) => node);
@@ -110,21 +110,21 @@ function causeOf({ placements, rollout, held }: Application, reports: readonly A
   if (ill) return `${ill.state} on ${ill.node}${ill.message ? `: ${oneLine(ill.message)}` : ''}`;
   if (rollout?.state === 'running') return `${rollout.workflowId} is under way`;
   if (!rollout || !isAutomatic(rollout)) return '';
-  return `${rollout.reason ? oneLine(rollout.reason) : 'no node has room'}; Dayu keeps trying`;
+  return `${rollout.reason ? oneLine(rollout.reason) : 'no node has free capacity'}; Dayu keeps trying`;
 }
 
-/** The arguments of `feitian` that run the keeper of a database or machine. */
+/** The `feitian` arguments that run the keeper, if the service is a database or an ECS guest. */
 const keeperOf = ({ releases }: Application): string[] | undefined =>
   Object.values(releases[0]!.descriptor.roles).find(({ builtIn }) => builtIn)?.command;
 
 function howToStart(service: Application, command: (words: string) => string): string {
   const { application, placements } = service;
   const [program, , name] = keeperOf(service) ?? [];
-  if (program === 'ecs') return `it is a machine; to start it: ${command(`ecs start ${name}`)}`;
+  if (program === 'ecs') return `it is a guest; to start it: ${command(`ecs start ${name}`)}`;
   if (program !== undefined) return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
   const isMixed = placements.some(({ version }) => version !== placements[0]!.version);
   const bindings = service.held ? bindingsIn(service.configuration).join(', ') : '';
-  // `start` would use the configuration that ran, and not a corrected one.
+  // With bindings, suggest `deploy`: `start` would reuse the old configuration instead of a corrected one.
   const version = (!isMixed && service.desired?.version) || 'VERSION';
   const caution =
     bindings &&

@@ -37,7 +37,7 @@ export function nodesLine({ phase, nodes }: NodesProgress): string {
   return `${phase}: ${parts.join('; ')}`;
 }
 
-/** One bar for each node, which measures bytes. */
+/** One progress bar per node, measured in bytes. */
 export function nodeBars({ nodes }: NodesProgress): Record<string, Bar> {
   const bars = Object.entries(nodes).map(([id, { state, bytesMoved, bytesLeft, message }]): [string, Bar] => {
     const bytes = bytesMoved + bytesLeft;

@@ -5,12 +5,18 @@ import { say } from '../../terminal/action.ts';
 
 const SHUTDOWN_MS_MAX = 30_000;
 
-/** A guest can't write once the first chunk servers have ended, so machines go before the cluster. It never fails, because a broken cluster must stop too. */
+/**
+ * Shuts down the guests (VMs and containers) before the cluster stops, because a guest cannot write once chunk servers have exited. Never throws,
+ * because a broken cluster must be stoppable too.
+ */
 export async function shutDownMachines(dir: string): Promise<void> {
   const left = new Set(runningMachines(dir));
   if (left.size === 0) return;
-  say(`shutting down these machines, which boot again after the next feitian up: ${[...left].join(', ')}`);
-  const [{ inCluster }, { Keepers, Machines }] = await Promise.all([import('../../connect/cluster.ts'), import('../../../services/ecs/client.ts')]);
+  say(`shutting down these guests, which boot again after the next feitian up: ${[...left].join(', ')}`);
+  const [{ inCluster }, { Keepers, Machines }] = await Promise.all([
+    import('../../connect/cluster.ts'),
+    import('../../../services/ecs/client.ts'),
+  ]);
   await inCluster(dir, async (member) => {
     const shutDown = async (name: string): Promise<void> => {
       const keeper = await new Keepers(member).of(await new Machines(member.nuwa).get(name));
@@ -18,10 +24,10 @@ export async function shutDownMachines(dir: string): Promise<void> {
     };
     await Promise.allSettled([...left].map(shutDown));
   }).catch(() => {});
-  if (left.size > 0) say(`these machines have not shut down, and may lose what they have not synced: ${[...left].join(', ')}`);
+  if (left.size > 0) say(`these guests have not shut down, and may lose what they have not synced: ${[...left].join(', ')}`);
 }
 
-/** The machines on the nodes of a local cluster that is up. It reads the files of their agents, so it works while the cluster does not answer. */
+/** Names of the guests that run in a local cluster. Reads the agents' files, so it works even if the cluster does not answer. */
 function runningMachines(dir: string): string[] {
   const layout = layoutOf(dir);
   const namesIn = (path: string): string[] => (existsSync(path) ? readdirSync(path) : []);

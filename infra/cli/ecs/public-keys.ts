@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { publicKey } from '../../../services/ecs/work-contract.ts';
 import { UsageError } from '../../terminal/action.ts';
 
-/** Reads `.pub` files, with any number of keys in each. What is not a public key is never shown, and never sent. */
+/** Reads `.pub` files, each with any number of keys. Content that is not a public key is never printed or sent. */
 export async function readPublicKeys(files: readonly string[]): Promise<string[]> {
   const keys: string[] = [];
   for (const file of files) {
@@ -22,7 +22,7 @@ export async function readPublicKeys(files: readonly string[]): Promise<string[]
   return keys;
 }
 
-/** A key is a list of fields, each with its length, and the first is its type. sshd ignores one that was cut off. */
+/** Detects a truncated key, which sshd would silently ignore. A key is a list of length-prefixed fields, starting with its type. */
 function isComplete(line: string): boolean {
   const [type, encoded] = line.split(' ');
   const bytes = Buffer.from(encoded!, 'base64');

@@ -23,18 +23,18 @@ export async function loginOf({ nuwa, cluster }: Membership, name: string): Prom
   if (port === undefined) throw new Error(`no rule opens ssh of ${name}; add one with: feitian ecs allow outside ${name}:22`);
   const address = routerAddress(cluster, port);
   if (!address)
-    throw new Error('machines are reached through the router, and cluster.json names none; see "Use the cluster" in docs/operations.md');
+    throw new Error('guests are reached through the router, and cluster.json names none; see "Use the cluster" in docs/operations.md');
   const keys = await readKeys(nuwa, machine.id);
   if (!keys) throw new Error(`${name} has not booted yet; see: feitian ecs status ${name}`);
   return { host: address.replace(/^\[?(.*?)\]?:\d+$/, '$1'), port, keys };
 }
 
-/** `words`: options of ssh, and then a command. @returns its exit code */
+/** Runs `ssh` with the guest's keys in a temporary directory. `words` are ssh options, then a command. @returns ssh's exit code */
 export async function runSsh({ host, port, keys }: SshLogin, words: readonly string[]): Promise<number> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-ssh-'));
   try {
     const ssh = spawn('ssh', [...(await sshOptions(keys, directory)), '-p', String(port), host, ...words], { stdio: 'inherit' });
-    // This process stays, to delete the key.
+    // Forward signals to ssh instead of exiting, so that this process can still delete the key.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => ssh.kill(signal));
     const [code] = (await once(ssh, 'exit')) as [number | null];
     return code ?? 255;

@@ -1,4 +1,4 @@
-/** What `ecs ls` and `ecs status` show. */
+/** Status of a guest (VM or container), as `ecs ls` and `ecs status` show it. */
 import { Routes } from '../../../services/dayu/client.ts';
 import { Keepers, Machines } from '../../../services/ecs/client.ts';
 import { applicationOf, type Kind, kindOf, lockPath, type Machine, MIB, OUTSIDE } from '../../../services/ecs/contract.ts';
@@ -16,12 +16,12 @@ export interface MachineStatus {
   state: MachineState;
   kind: Kind;
   node: string | null;
-  /** `host:port` at the router. Null if no rule opens it, or the cluster has no router. */
+  /** The router's `host:port` for SSH. Null if no rule opens the port, or the cluster has no router. */
   ssh: string | null;
   address: string;
   problems: string[];
   bootedAtMs?: number | undefined;
-  /** During a migration. */
+  /** Bytes sent so far by a running migration. */
   sentBytes?: number | undefined;
   work?: WorkflowAtWork | undefined;
   record: Machine;
@@ -31,7 +31,7 @@ export function routerAddress({ router }: ClusterInfo, port: number | undefined)
   return router && port !== undefined ? `${router.http.slice(0, router.http.lastIndexOf(':'))}:${port}` : null;
 }
 
-/** `dir`: of the cluster. */
+/** Combines a guest's record with the state of its keeper and routes. @param dir the cluster's directory */
 export async function statusOf(member: Membership, record: Machine, dir: string): Promise<MachineStatus> {
   const { name, engine, node = null, address } = record;
   const [keeper, closedPorts] = await Promise.all([
@@ -55,12 +55,12 @@ export async function allStatuses(member: Membership, dir: string): Promise<Mach
 const kindText = ({ engine }: Machine): string => (engine === 'emulation' ? 'vm (emulated)' : kindOf(engine));
 
 export function listText(machines: readonly MachineStatus[]): string {
-  if (machines.length === 0) return 'there are no machines; make one with: feitian ecs create NAME --image debian';
+  if (machines.length === 0) return 'there are no guests; make one with: feitian ecs create NAME --image debian';
   const rows = machines.map(({ name, state, node, address, ssh, record }) => [
     ...[name, state, kindText(record), node ?? '-'],
     ...[String(record.cpu), formatBytes(record.memoryMiB * MIB), formatBytes(record.diskBytes), address, ssh ?? '-'],
   ]);
-  const table = renderTable(['machine', 'state', 'kind', 'node', right('cpu'), right('memory'), right('disk'), 'address', 'ssh'], rows);
+  const table = renderTable(['guest', 'state', 'kind', 'node', right('cpu'), right('memory'), right('disk'), 'address', 'ssh'], rows);
   const problems = machines.flatMap(({ name, problems }) => problems.map((problem) => shownName(`${name}: ${problem}`)));
   return [table, ...(problems.length > 0 ? ['', ...problems] : [])].join('\n');
 }

@@ -14,7 +14,7 @@ const FIELDS = {
   ...{ port: 'the port', from: '<from>', to: 'the target' },
 };
 
-/** Runs a workflow of a machine, and shows its steps. @returns undefined after Ctrl-C, which does not stop it */
+/** Runs a workflow on a guest, and shows its steps. @returns undefined after Ctrl-C, which does not stop the workflow */
 export function runWork<Schema extends z.ZodType<{ machine: string }>>(
   dir: string,
   type: string,
@@ -36,7 +36,7 @@ export function runWork<Schema extends z.ZodType<{ machine: string }>>(
   });
 }
 
-/** Runs `work` for a machine, or for each one of a group in turn. It stops at the first failure, and after Ctrl-C. `choose`: leaves some out. */
+/** Runs `work` for the named guest, or for each member of the named group that `choose` keeps. Stops at the first failure or Ctrl-C. */
 export async function forEachCalled(
   dir: string,
   name: string,

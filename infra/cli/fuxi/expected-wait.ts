@@ -3,13 +3,16 @@ import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.
 import type { Explanation } from '../../../services/fuxi/groups-contract.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
 
-/** Asks the jobs before a request how far they are. @returns when it gets its next container; undefined if none of them can tell yet */
+/**
+ * Estimates the wait in ms until a request gets its next container, from the progress of the tasks queued ahead of it. @returns undefined if none of
+ * them has an estimate yet
+ */
 export async function expectedWait(client: Client, explanation: Explanation): Promise<number | undefined> {
   const { before = [], beforeCount = 0, containers = 0 } = explanation;
   return expectedWaitMs(await Promise.all(before.map((each) => timeLeft(client, each))), beforeCount, containers);
 }
 
-/** The work of those that can't tell counts as the average of the others. */
+/** Divides the remaining work of `count` tasks by the number of containers. Tasks without an estimate count as average. */
 export function expectedWaitMs(left: readonly (number | undefined)[], count: number, containers: number): number | undefined {
   const known = left.filter((ms) => ms !== undefined);
   if (known.length === 0 || containers === 0) return undefined;
@@ -23,7 +26,7 @@ async function timeLeft(client: Client, { taskWorkflowId, task }: { taskWorkflow
   return own && timeLeftMs(own);
 }
 
-/** How long the rest of a task takes in one container. Running instances count as half done. */
+/** Estimates how long the rest of a task would take in one container. Running instances count as half done. */
 export function timeLeftMs({ instances, done, running, attemptMs }: TaskProgress): number | undefined {
   return done > 0 ? (instances - done - running / 2) * (attemptMs / done) : undefined;
 }

@@ -12,10 +12,10 @@ import type { Following } from '../../temporal/start-workflow.ts';
 import { webAddress } from '../../connect/temporal.ts';
 import { QUIET, watchJob } from './watch-job.ts';
 
-/** How often a job that is only waited for is asked whether it can go on. */
+/** Poll interval for a job that is awaited without a progress display. The poll only checks whether the job can continue. */
 const WAIT_INTERVAL_MS = 3_000;
 
-/** Shows how a job goes, then its status. The exit code is 1 if it did not succeed. Whoever stops waiting (Ctrl-C) doesn't stop the job. */
+/** Shows a job's progress, then its status. The exit code is 1 if it did not succeed. Ctrl-C stops the waiting, but not the job. */
 const untilEnd: Following['untilEnd'] = async (handle, { id }, { json, watch }, { client, cluster }) => {
   const interrupted = await untilInterrupted(async (signal) => {
     await watchJob(handle, { signal, ...(watch ? {} : { intervalMs: WAIT_INTERVAL_MS, picture: QUIET }) });

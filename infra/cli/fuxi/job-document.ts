@@ -10,7 +10,7 @@ import type { Fields } from './job-values.ts';
 import { isObject, type PackedPrograms, packPrograms } from './local-programs.ts';
 import { readDocument } from '../shared/read-document.ts';
 
-/** Changes a document before it is checked. */
+/** Transforms a document before it is validated. */
 export type Completing = (document: Fields) => Fields;
 
 /** Reads a job document from a file, or from standard input for `-`, and packs the programs next to it. Errors: UsageError with all mistakes. */

@@ -8,7 +8,7 @@ export interface ListedJob {
   id: string;
   runId: string;
   status: string;
-  /** Both are absent until a worker has read the document. */
+  /** User and group are absent until a worker has read the document. */
   user?: string | undefined;
   group?: string | undefined;
   startedAtMs: number;
@@ -22,7 +22,7 @@ export interface JobFilter {
   running?: boolean;
 }
 
-/** The newest first. A group includes those below it. */
+/** Lists jobs, newest first. The filter `group` includes its subgroups. */
 export async function listJobs(client: Client, { limit, user, group, running }: JobFilter): Promise<ListedJob[]> {
   const conditions = [`WorkflowType='${JOB_WORKFLOW_TYPE}'`];
   if (user !== undefined) conditions.push(`FeitianUser=${quoted(user)}`);

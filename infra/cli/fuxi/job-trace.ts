@@ -1,4 +1,4 @@
-/** Reads from the histories of a job which attempt ran where and when. */
+/** Reconstructs from a job's workflow histories which attempt ran where and when. */
 import type { Client } from '@temporalio/client';
 import type { AttemptResult, BatchRequest, BatchResult, PartialSignal } from '../../../services/fuxi/contract.ts';
 
@@ -10,11 +10,11 @@ export interface TracedAttempt {
   node: string;
   container: string;
   startMs: number;
-  /** Absent while it runs. */
+  /** Absent while the attempt runs. */
   endMs?: number;
   outcome: 'done' | 'failed' | 'killed' | 'running';
   message?: string;
-  /** Of one that is done. */
+  /** Input read by the attempt; only for a successful one. */
   read?: { bytes: number; records: number };
 }
 
@@ -46,7 +46,7 @@ interface TracedBatch {
   released: Set<number>;
 }
 
-/** The attempts of all workflows of a job: itself, and those of its large tasks. */
+/** Collects the attempts from the job's workflow and from the child workflows of its large tasks. */
 export async function traceJob(client: Client, id: string, runId: string): Promise<TracedAttempt[]> {
   const { events } = await client.workflow.getHandle(id, runId).fetchHistory();
   const history = (events ?? []) as HistoryEvent[];
@@ -98,7 +98,7 @@ function takePartial(batches: ReadonlyMap<string, TracedBatch>, { container, bat
   for (const instance of released) taken?.released.add(instance);
 }
 
-/** The attempts of a batch run one after the other. Those without a result did not run, except the first of them if the batch was cut off. */
+/** The attempts of a batch run in sequence. One without a result did not run, except the first such if the batch was interrupted. */
 function attemptsOf({ request, startMs, endMs, results, released }: TracedBatch): TracedAttempt[] {
   if (startMs === undefined) return [];
   const traced: TracedAttempt[] = [];

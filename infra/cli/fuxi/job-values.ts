@@ -1,4 +1,4 @@
-/** What the command line adds to a job document: `--set`, `--date`, and who submits it. */
+/** Applies command-line values to a job document: `--set`, `--date` and the submitting user. */
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Fields } from '../../../services/fuxi/core/job-dates.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
@@ -39,10 +39,10 @@ export function withValues(document: Fields, { set, date, timezone }: ValueOptio
   };
 }
 
-/** Alice is `user/alice` to Zhongkui. */
+/** Strips the prefix of a Zhongkui identity: `user/alice` becomes `alice`. */
 export const userOfKey = (name: string): string => name.replace(/^user\//, '');
 
-/** Names the user, unless the document does. All who own a local cluster share the administrator's key, so that counts only if it signs. */
+/** Sets `user` unless the document has one. The admin key names the user only for a signed job, because a local cluster's owners share it. */
 export async function withUser(document: Fields, cluster: ClusterInfo, isSigned: boolean): Promise<Fields> {
   const identity = isSigned || process.env.FEITIAN_IDENTITY ? await commandIdentity(cluster) : undefined;
   return { user: identity ? userOfKey(identity.name) : userName(), ...document };

@@ -1,9 +1,9 @@
 /**
- * Programs that lie beside a job document. Nodes can only read what is in Pangu, so `feitian job submit` packs these files and sends them:
+ * Packs and uploads the programs next to a job document, because nodes can only read what is in Pangu. `feitian job submit` sends:
  *
- *   - a `package` that is no Pangu path: a local directory, or a `.tgz` file
- *   - an `image` that is no Pangu path: a tar file
- *   - for tasks without a `package`, the files that they name, such as `map.py` in `["python3", "map.py"]`, and what these import or mention
+ *   - a `package` that is not a Pangu path: a local directory, or a `.tgz` file
+ *   - an `image` that is not a Pangu path: a tar file
+ * - for tasks without a `package`, the files that they name, such as `map.py` in `["python3", "map.py"]`, and the files that those import or mention
  *
  * All paths are relative to the document.
  */
@@ -24,16 +24,16 @@ import { namedFiles, type ProgramTexts } from './named-files.ts';
 import { panguStat } from '../pangu/pangu-paths.ts';
 
 export interface SentArchive {
-  /** Pangu path, named for the content. */
+  /** Content-addressed path in Pangu. */
   path: string;
   archive: Buffer;
-  /** What it holds, as the document names it. */
+  /** The archive's contents, as the document names them. */
   names: string[];
 }
 
-/** An image can be too large for the memory, so it is sent from its file. */
+/** An image may not fit in memory, so it is streamed from its file. */
 export interface SentImage {
-  /** Pangu path, named for the content. */
+  /** Content-addressed path in Pangu. */
   path: string;
   file: string;
 }
@@ -45,17 +45,17 @@ export interface PackedPrograms {
   images: SentImage[];
   /** Files that the document names and that are too large to be programs. */
   tooLarge: string[];
-  /** Scripts that the document names and that are not beside it. */
+  /** Scripts that the document names but that do not exist next to it. */
   missing: string[];
-  /** These name the directories and patterns that programs mention, and whose files are not sent. */
+  /** Warnings about directories and patterns that programs mention but whose files are not sent. */
   warnings: string[];
 }
 
 const SCRIPT = /^[\w.-][\w./-]*\.(?:py|sh|bash|js|mjs|cjs|ts|rb|pl|awk|php|lua|R)$/;
 
-/** A larger file that a command names is data, which every node would have to download. */
+/** A larger file is taken for data and not packed, because every node would have to download it. */
 const NAMED_FILE_BYTES_MAX = 16 * 2 ** 20;
-/** An archive that is still in use is written again after this time, so that it doesn't count as abandoned (infra/temporal/clean-sent-programs.ts). */
+/** An archive is uploaded again after this time, so that the cleanup (clean-sent-programs.ts) does not take it for abandoned. */
 const SENT_AGAIN_MS = 86_400_000;
 
 type Fields = Record<string, unknown>;
@@ -110,14 +110,14 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
 
 const isLocal = (path: unknown): path is string => typeof path === 'string' && !path.includes('://');
 
-/** `$schema` is for editors. */
+/** Drops `$schema`, which is only for editors. */
 function withoutSchema(document: unknown): unknown {
   if (!isObject(document)) return document;
   const { $schema: _, ...job } = document;
   return job;
 }
 
-/** `filePattern: /logs/*.log` means this cluster, as in `feitian fs`. */
+/** Qualifies absolute paths, such as `filePattern: /logs/*.log`, with this cluster's name, as `feitian fs` does. */
 export function withCluster(document: unknown, cluster: string): unknown {
   if (!isObject(document)) return document;
   const whole = (path: unknown): unknown => (typeof path === 'string' && path.startsWith('/') ? `pangu://${cluster}${path}` : path);

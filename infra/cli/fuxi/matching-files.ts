@@ -43,7 +43,7 @@ function entriesOf(directory: string): { name: string; isDirectory(): boolean }[
   try {
     return readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !isLeftOut(name));
   } catch {
-    return []; // most words name nothing
+    return []; // most words in a program are not paths
   }
 }
 
@@ -52,6 +52,6 @@ export function fileAt(path: string): Stats | undefined {
     const found = statSync(path);
     return found.isFile() ? found : undefined;
   } catch {
-    return undefined; // most words name nothing
+    return undefined; // most words in a program are not paths
   }
 }

@@ -5,7 +5,10 @@ import { commandIdentity } from '../../connect/identity.ts';
 import { type Fields, userOfKey } from './job-values.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 
-/** Throws unless the key of this command may use the quota group of a job, or is its user. It prevents mistakes only: Temporal itself knows no keys. */
+/**
+ * Throws unless this command's key belongs to the job's user or may use its quota group. This only prevents mistakes: Temporal itself does not check
+ * keys.
+ */
 export async function assertMaySteer(cluster: ClusterInfo, what: string, { quotaGroup = 'default', user }: Fields): Promise<void> {
   const identity = await commandIdentity(cluster);
   if (!identity || userOfKey(identity.name) === user) return;
@@ -17,7 +20,7 @@ export async function assertMaySteer(cluster: ClusterInfo, what: string, { quota
   );
 }
 
-/** Errors: there is no such schedule, or the key may not steer it. */
+/** Finds a job's schedule. Throws if there is none, or if this command's key may not control it. */
 export async function steeredSchedule({ client, cluster }: Temporal, name: string): Promise<JobSchedule> {
   const found = await findSchedule(client, name);
   if (!found) throw new Error(`there is no schedule of a job ${name}; see them with: feitian job schedules`);

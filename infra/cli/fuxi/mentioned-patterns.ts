@@ -1,6 +1,6 @@
-/** Finds the patterns and directory names in the text of a program through which it could read files that it does not name one by one. */
+/** Scans a program's source for glob patterns and directory names, through which it could read files that it does not name. */
 
-/** A word that keeps `{…}` and `[…]`, since these can be placeholders or parts of a pattern. */
+/** Matches a word including its `{…}` and `[…]`, since these can be placeholders or parts of a pattern. */
 const WORD = /(?:[^\s;:,|&(){}[\]<>"'`=#]|\{[^\s{}'"]*\}|\[[^\s[\]'"]*\])+/g;
 const QUOTED = /(["'`])([^"'`\n]{1,255})\1/g;
 /** `${name}`, `{name}`, `$NAME` and `%s`. Braces with a comma are alternatives of a pattern. */
@@ -8,14 +8,14 @@ const PLACEHOLDER = /\$?\{[^{},]*\}|\$\w+|%\d*[sd]/g;
 const CREATES_DIRECTORY = /mkdir|makedirs/i;
 const LISTS_OWN_DIRECTORY = /\b(listdir|scandir|walk|readdir(Sync)?|glob)\(\s*(["'`](\.\/?|\*)["'`]|__dirname)?\s*[,)]/;
 const ITERATES_OWN_DIRECTORY = /(\.parent|\bcwd\(\)|\bPath\((["']\.["'])?\)|^[^"'\n]*\b[A-Z_]+)\.iterdir\(\)/m;
-/** Python's `rglob` and the command `find` look in all subdirectories. */
+/** Recursive searches: Python's `rglob` and the `find` command. */
 const RECURSIVE = /\brglob\(\s*["']([^"'/]+)["']|\bfind\s.*?-i?name\s+["']?([^\s"'/]+)/g;
 const COMPUTED_NAME = /["'`]\$?\{[^{},]*\}(\.\w{1,8})["'`]/g;
 
 export const hasWildcard = (name: string): boolean => /[*?[{]/.test(name);
 
 /**
- * @param isShell any word can be a path. In other languages, a word without quotes or a slash is a variable.
+ * @param isShell whether any word can be a path. In other languages, a word without quotes or a slash is a variable.
  * @returns relative patterns, and names that could be directories
  */
 export function mentionedPatterns(text: string, isShell: boolean): string[] {
@@ -26,7 +26,7 @@ export function mentionedPatterns(text: string, isShell: boolean): string[] {
 
 export const listsOwnDirectory = (text: string): boolean => LISTS_OWN_DIRECTORY.test(text) || ITERATES_OWN_DIRECTORY.test(text);
 
-/** Patterns for names such as `{language}.json`, which could be any file with that ending. */
+/** Patterns for computed names such as `{language}.json`, which could be any file with that extension. */
 export const computedNames = (text: string): string[] => [...new Set([...text.matchAll(COMPUTED_NAME)].map((match) => `*${match[1]}`))];
 
 function patternsOf(line: string, isShell: boolean): string[] {
@@ -42,6 +42,6 @@ function patternOf(word: string): string | undefined {
   // `{name}.json` would match every JSON file.
   if (marked.startsWith('\0')) return undefined;
   const pattern = marked.replace(/\0+/g, '*').replace(/\/+$/, '');
-  // `*args` and `a*b` are code.
+  // `*args` and `a*b` are code, not patterns.
   return /\w/.test(pattern) && (!hasWildcard(pattern) || /[./_-]/.test(pattern)) ? pattern : undefined;
 }

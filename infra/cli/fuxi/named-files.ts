@@ -10,21 +10,21 @@ import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import { fileAt, matchingFiles } from './matching-files.ts';
 import { computedNames, listsOwnDirectory, mentionedPatterns } from './mentioned-patterns.ts';
 
-/** A larger file is data, or generated. */
+/** A larger file is taken for data or generated code, and is not scanned. */
 const SCRIPT_BYTES_MAX = 256 * 1024;
 const SEPARATORS = /[\s;:,|&()[\]{}<>"'`=#]+/;
-/** A directory or pattern with more than this holds data or installed libraries. */
+/** A directory or pattern with more files than this is taken for data or installed libraries. */
 const MATCHED_FILES_MAX = 500;
 const MATCHED_MIB_MAX = 16;
 const SOURCE_FILE = /\.(py|sh|bash|[cm]?[jt]s|rb|p[lm]|awk|php|lua|R|sql)$/;
 const SHELL_SCRIPT = /^#!.*\b(ba|da|z|k)?sh\b/;
 
-/** What tasks are started with. */
+/** The texts from a job's tasks that can name files. */
 export interface ProgramTexts {
-  /** Arguments of commands, and files of modules. */
+  /** Command arguments and module paths. */
   commands: string[];
   queries: string[];
-  /** The node creates files with these names, so local directories must not take their place. */
+  /** Names of side inputs. The node creates files with these names, so local directories must not shadow them. */
   sideInputs: string[];
 }
 
@@ -37,7 +37,7 @@ export async function namedFiles(
   /** Files whose text can name other files. */
   const sources = new Set<string>();
   const patterns = new Set<string>();
-  /** Patterns that are too wide to be sent, with the program that has each. */
+  /** Patterns of computed names, which are too broad to send, each with the program that contains it. */
   const computed = new Map<string, string>();
   const warnings: string[] = [];
   const add = (path: string, { size, mode }: Stats, isSource: boolean): void => {
@@ -69,7 +69,7 @@ export async function namedFiles(
   const given = { name: 'a program', from: ['.'], end: commands.includes('-m') ? '.py' : '' };
   for (const text of commands) scan(text, { ...given, isShell: !isOnPath(text) });
   for (const text of queries) scan(text, { ...given, isShell: false });
-  // The set grows while it is read.
+  // The set grows during the iteration, so newly found sources are scanned too.
   for (const path of sources) {
     const text = await readFile(join(directory, path), 'utf8');
     const isShell = /\.(ba)?sh$/.test(path) || SHELL_SCRIPT.test(text);
@@ -81,7 +81,7 @@ export async function namedFiles(
   return { files: [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1)), warnings };
 }
 
-/** @returns undefined if they are too many or too large */
+/** @returns the matching files, or undefined if they are too many or too large */
 function fewMatchingFiles(directory: string, pattern: string): { path: string; stats: Stats }[] | undefined {
   const files = [];
   let bytes = 0;
@@ -92,17 +92,17 @@ function fewMatchingFiles(directory: string, pattern: string): { path: string; s
   return files;
 }
 
-/** The whole text counts as well: a file name can have spaces. */
+/** Includes the whole text as a word, because a file name can contain spaces. */
 const wordsOf = (text: string): Set<string> =>
   new Set([text.trim(), ...text.split(SEPARATORS)].filter((word) => word !== '' && word.length < 256));
 
-/** Imports in JavaScript and TypeScript may leave out the end of a name, or say `.js` for a `.ts` file. */
+/** Candidate files for a word. JavaScript and TypeScript imports may omit the extension, or write `.js` for a `.ts` file. */
 function fileNames(word: string): string[] {
   if (!/^\.\.?\//.test(word)) return [word];
   return [word, `${word}.ts`, `${word}.js`, `${word}/index.ts`, `${word}/index.js`, word.replace(/js$/, 'ts')];
 }
 
-/** `import lib.text` in Python, `use Lines` in Perl, `require_relative 'lines'` in Ruby. `end`: that of the file with the import. */
+/** Candidate files for `import lib.text` (Python), `use Lines` (Perl) and `require_relative 'lines'` (Ruby), by the importer's extension. */
 function importedNames(word: string, end: string): string[] {
   if (!/^[\w.]+$/.test(word)) return [];
   if (end === '.pl' || end === '.pm') return [`${word}.pm`];
@@ -112,7 +112,7 @@ function importedNames(word: string, end: string): string[] {
   return [`${path}.py`, `${path}/__init__.py`, `${path.replace(/\/.*/, '')}/__init__.py`];
 }
 
-/** `sort` means the program, also where a file has that name. */
+/** Whether the name is a program on the PATH. `sort` means that program, even if a local file has the same name. */
 function isOnPath(name: string): boolean {
   if (/[./]/.test(name)) return false;
   return (process.env.PATH ?? '').split(delimiter).some((directory) => directory !== '' && existsSync(join(directory, name)));

@@ -15,7 +15,7 @@ export function fuxiMasterOf({ cluster, kuafu }: Membership): FuxiMaster {
 
 const rounded = (value: number): string => String(Number(value.toFixed(2)));
 
-/** Verbs that ask Fuxi's master. */
+/** Wraps a command that needs a client of FuxiMaster. */
 export const onFuxi = answerOn<FuxiMaster>(({ dir }, use) => inCluster(dir, (member) => use(fuxiMasterOf(member))));
 
 export function nodeTable(nodes: Awaited<ReturnType<FuxiMaster['nodes']>>['nodes']): string {

@@ -68,7 +68,7 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
   }
 
   const birth = await readFile(join(dir, BIRTH)).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined; // older versions did not write this file; they are recognized by their other files
+    if (error.code === 'ENOENT') return undefined; // older versions did not write this file, and are recognized by their other files
     throw error;
   });
   const record = birth && decodeBirth(birth);
@@ -112,7 +112,7 @@ async function sound(checked: CheckedFile, check: () => Promise<void>): Promise<
     await check();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') throw error;
-    // `what` is without the advice, which is printed once, below the table.
+    // `what` omits the advice, which is printed once below the table.
     checked.problem = error instanceof LogDamage ? error.what : messageOf(error);
   }
 }

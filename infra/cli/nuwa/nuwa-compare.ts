@@ -15,11 +15,11 @@ export interface Comparison {
   nodes: number;
   /** Paths whose state differs between servers, with the state on each. */
   differences: { path: string; seen: Seen[] }[];
-  /** Paths that changed during all checks, so that they cannot be compared. */
+  /** Paths that kept changing during the checks, and so could not be compared. */
   moving: string[];
 }
 
-/** How often to check a difference again. Within this time a healthy server has caught up with what another server had at the first check. */
+/** Number of rechecks of a difference. By the last one, a healthy server has caught up with what another had at the first check. */
 const LOOKS = 4;
 const LOOK_AGAIN_MS = 300;
 const CALL_MS_MAX = 30_000;
@@ -78,7 +78,7 @@ async function lookAt(server: NuwaServerClient, path: string): Promise<Seen> {
   }
 }
 
-/** The state of each path on all servers, check by check. Stops checking a path when the servers agree. */
+/** Samples each path on all servers repeatedly, until the servers agree on it. @returns the samples of each path, in order */
 async function lookAgain(servers: readonly NuwaServerClient[], paths: readonly string[]): Promise<Map<string, Seen[][]>> {
   const looks = new Map(paths.map((path): [string, Seen[][]] => [path, []]));
   for (let look = 0; look < LOOKS; look++) {

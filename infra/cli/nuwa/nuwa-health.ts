@@ -22,13 +22,13 @@ export function problemsOf({ leader, servers }: GroupView): string[] {
 /** Followers of a busy group are always a few dozen entries behind. More than this means that a follower cannot keep up. */
 const LAG_ENTRIES_MAX = 10_000;
 
-/** Also reports followers that lag, which is harmless as long as the leader lives. */
+/** Like `problemsOf`, plus lagging followers, which are harmless as long as the leader is up. */
 export function strictProblemsOf(view: GroupView): string[] {
   const lags = view.servers.filter(({ state, lag = 0 }) => state !== 'silent' && lag > LAG_ENTRIES_MAX);
   return [...problemsOf(view), ...lags.map(({ id, lag }) => `${id} lags by ${quantity(lag!, 'entry', 'entries')}`)];
 }
 
-/** A healthy server has everything that is committed now well within this time. */
+/** A healthy server applies everything that is already committed well within this time. */
 const CATCH_UP_MS_MAX = 5_000;
 const ASK_AGAIN_MS = 100;
 

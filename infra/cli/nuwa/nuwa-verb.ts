@@ -60,12 +60,12 @@ export async function groupOf({ dir, nuwa }: NuwaOptions): Promise<Group> {
   };
 }
 
-/** The scheme of addresses that are given without one: TLS if there is a certificate. */
+/** The default scheme for addresses: TLS if there is a certificate. */
 export const schemeOf = (cluster: Pick<ClusterInfo, 'tls'> | undefined): 'tcp' | 'tls' => (commandCertificate(cluster) ? 'tls' : 'tcp');
 
 /** A group with a leader answers at once. An election takes seconds. */
 const CONNECT_MS_MAX = 10_000;
-/** After this time, print what we wait for. */
+/** After this delay, tell the user what the command waits for. */
 const PATIENCE_MS = 2_000;
 
 /** Connects to the group, runs `use`, and ends the session. */
@@ -110,10 +110,10 @@ export async function withServers<T>(options: NuwaOptions, use: (kuafu: KuafuCli
   return await callingServers(identity, (kuafu) => use(kuafu, addresses));
 }
 
-/** Verbs that read or change the tree. */
+/** Wraps a command that needs a Nuwa session to read or change the tree. */
 export const onNuwa = answerOn<NuwaClient, NuwaOptions>(withNuwa);
 
-/** Verbs that ask the servers themselves. */
+/** Wraps a command that calls individual Nuwa servers. */
 export const onServers = answerOn<{ kuafu: KuafuClient; addresses: string[] }, NuwaOptions>((options, use) =>
   withServers(options, (kuafu, addresses) => use({ kuafu, addresses })),
 );

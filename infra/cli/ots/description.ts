@@ -1,4 +1,4 @@
-/** Tables as DynamoDB's protocol describes them, and as people see them. */
+/** DynamoDB's table descriptions, and their display as text. */
 import type { KeyAttribute, KeySchema } from '../../../services/ots/core/table.ts';
 import { UsageError } from '../../terminal/action.ts';
 import type { Ots } from '../../connect/ots.ts';
@@ -16,7 +16,7 @@ interface DescribedIndex {
   IndexSizeBytes: number;
 }
 
-/** The fields that commands use. */
+/** The fields of DynamoDB's TableDescription that the commands use. */
 export interface Description {
   TableName: string;
   TableStatus: string;
@@ -43,7 +43,7 @@ const indexesOf = (table: Description): DescribedIndex[] => [
   ...(table.LocalSecondaryIndexes ?? []),
 ];
 
-/** Of the table itself, or of one of its indexes. */
+/** The key schema of the table, or of one of its indexes. */
 export function keysOf(table: Description, indexName?: string): KeySchema {
   const keyed = indexName === undefined ? table : indexesOf(table).find(({ IndexName }) => IndexName === indexName);
   if (!keyed) throw new UsageError(`${table.TableName} has no index ${indexName}; see: feitian ots describe ${table.TableName}`);

@@ -1,4 +1,7 @@
-/** Keys as people type them: plain values, which get their types from the table. Names and values go into placeholders, never into an expression. */
+/**
+ * Parses key values from the command line, using the types in the table's schema. Names and values always go into placeholders, never into the text
+ * of an expression.
+ */
 import type { Item, Value } from '../../../services/ots/contract.ts';
 import type { KeyAttribute, KeySchema } from '../../../services/ots/core/table.ts';
 import { UsageError } from '../../terminal/action.ts';
@@ -16,21 +19,21 @@ export function keyValue({ name, type }: KeyAttribute, text: string): Value {
   return { [type]: text };
 }
 
-/** The whole key of an item. */
+/** Builds the full primary key of an item. */
 export function keyOf({ partition, sort }: KeySchema, texts: readonly string[]): Item {
   const keys = [...partition, ...sort];
   if (texts.length !== keys.length) throw new UsageError(`give one value for each part of the key: ${formatKeys(keys)}`);
   return Object.fromEntries(keys.map((key, i) => [key.name, keyValue(key, texts[i]!)]));
 }
 
-/** Of a sort key. Both ends belong to it. */
+/** A range of sort key values, with inclusive bounds. */
 export interface Range {
   from?: string;
   to?: string;
   prefix?: string;
 }
 
-/** The fields of a query. `texts` are for the partition key, and perhaps for sort keys. The range is for the sort key after them. */
+/** Builds a Query's key condition. `texts` match the partition key and any leading sort keys; the range applies to the next sort key. */
 export function keyCondition({ partition, sort }: KeySchema, texts: readonly string[], { from, to, prefix }: Range): object {
   const keys = [...partition, ...sort];
   if (texts.length < partition.length || texts.length > keys.length)

@@ -1,4 +1,4 @@
-/** The keys of a new table, as people give them to `ots create` and `ots import`. */
+/** The key options of `ots create` and `ots import`. */
 import { InvalidArgumentError } from 'commander';
 import { describeAttributes, describeKeys } from '../../../services/ots/core/describe.ts';
 import type { KeyAttribute } from '../../../services/ots/core/table.ts';
@@ -19,7 +19,7 @@ export const SORT_OPTION = [
   keyAttribute,
 ] as const;
 
-/** The request `CreateTable`. */
+/** Builds a `CreateTable` request. */
 export function newTable(TableName: string, options: KeyOptions): object {
   const [partition, sort] = [[options.key], options.sort ? [options.sort] : []];
   return {
@@ -30,7 +30,7 @@ export function newTable(TableName: string, options: KeyOptions): object {
   };
 }
 
-/** A name with a colon needs its type, so that a mistyped type does not become a part of the name. */
+/** Parses `name[:type]`. A name with a colon needs an explicit type, so that a mistyped type does not become part of the name. */
 function keyAttribute(text: string): KeyAttribute {
   const [, name, type = 'S'] = /^(.+):([SNB])$/is.exec(text) ?? /^([^:]+)$/.exec(text) ?? [];
   if (name === undefined) throw new InvalidArgumentError('not a key such as id, id:S, at:N or hash:B.');

@@ -2,7 +2,7 @@ import type { OtsWorkProgress } from '../../../services/ots/work-contract.ts';
 import { shownLines } from '../../terminal/shown.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 
-/** Progress of work on a table in one line. Of the message, it has the first. */
+/** Progress of a table operation in one line, with only the first line of its message. */
 export const otsWorkLine = ({ phase, items, bytes, message }: OtsWorkProgress): string =>
   `${phase}: ${quantity(items, 'item')}, ${formatBytes(bytes)}${message ? `; ${shownLines(message.split('\n')[0]!)}` : ''}`;
 

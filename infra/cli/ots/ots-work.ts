@@ -9,12 +9,12 @@ import { LinePicture } from '../../terminal/picture.ts';
 import type { Started } from '../../temporal/start-workflow.ts';
 import { webAddress, withTemporal } from '../../connect/temporal.ts';
 
-/** A front starts the workflow at once. If that front has died, another one does it within a minute. */
+/** An OTS frontend starts the workflow at once. If that frontend has died, another one starts it within a minute. */
 const [QUIET_MS, START_MS_MAX] = [5_000, 90_000];
 
 /**
- * Follows the workflow that a front starts for a task, such as an export. With `wait`, shows its progress until it has ended; Ctrl-C then leaves it running.
- * Throws if it has failed or was cancelled. @returns its id and page, and with `wait` its last progress
+ * Follows the workflow that an OTS frontend starts for a task such as an export. With `wait`, shows its progress until it ends; Ctrl-C leaves it
+ * running. Throws if it fails or is cancelled. @returns its id and Web UI address, and with `wait` its last progress
  */
 export function followOtsWork(
   kind: OtsWorkKind,
@@ -35,7 +35,7 @@ export function followOtsWork(
   });
 }
 
-/** @returns the id of the run */
+/** Waits until the workflow exists. @returns its run id */
 async function untilStarted(handle: WorkflowHandle): Promise<string> {
   const beganAtMs = performance.now();
   for (let isSaid = false; ; await delay(100)) {
@@ -47,9 +47,9 @@ async function untilStarted(handle: WorkflowHandle): Promise<string> {
     const waitedMs = performance.now() - beganAtMs;
     if (waitedMs > START_MS_MAX)
       throw new Error(
-        `the request is stored, but no front has started the workflow ${handle.workflowId} yet; it starts when one runs (see: feitian status)`,
+        `the request is stored, but no frontend has started the workflow ${handle.workflowId} yet; it starts when one runs (see: feitian status)`,
       );
-    if (waitedMs > QUIET_MS && !isSaid) say('waiting for a front to start the workflow');
+    if (waitedMs > QUIET_MS && !isSaid) say('waiting for a frontend to start the workflow');
     isSaid = waitedMs > QUIET_MS;
   }
 }

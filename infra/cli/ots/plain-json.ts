@@ -1,4 +1,4 @@
-/** Items as the JSON that people write. Numbers stay text all the way, because JavaScript would round them. */
+/** Converts between plain JSON and DynamoDB items. Numbers stay strings throughout, because JavaScript would round them. */
 import { assertUniqueKeys } from '../../../services/base/unique-keys.ts';
 import type { Item, Value } from '../../../services/ots/contract.ts';
 import { UsageError } from '../../terminal/action.ts';
@@ -8,7 +8,7 @@ type Marked = string | boolean | null | Marked[] | { [name: string]: Marked };
 
 const STRING_OR_NUMBER = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;
 
-/** @param isTyped the text is DynamoDB's own JSON, such as `{"id": {"S": "ann"}}`, which the front checks */
+/** @param isTyped the text is DynamoDB's typed JSON, such as `{"id": {"S": "ann"}}`, which the OTS frontend validates */
 export async function parseItem(text: string, isTyped: boolean): Promise<Item> {
   let json: unknown;
   try {
@@ -33,7 +33,7 @@ function toValue(json: Marked): Value {
 
 /** One line of JSON. Without `isTyped`, sets become lists and bytes become base64. */
 export function formatItem(item: Item, isTyped: boolean): string {
-  // JSON.stringify leaves some control characters as they are, and terminals obey them.
+  // JSON.stringify leaves some control characters unescaped, and terminals would interpret them.
   const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return (isTyped ? JSON.stringify(item) : formatValue({ M: item })).replace(/\p{Cc}/gu, escaped);
 }
@@ -47,6 +47,6 @@ function formatValue({ S, N, B, BOOL, SS, NS, BS, L, M }: Value): string {
   return `{${fields.join(',')}}`;
 }
 
-/** Whether there is a set or bytes in it, for which plain JSON has no type. */
+/** Whether the value contains a set or binary data, for which plain JSON has no type. */
 export const losesTypes = ({ B, SS, NS, BS, L, M }: Value): boolean =>
   (B ?? SS ?? NS ?? BS) !== undefined || (L ?? Object.values(M ?? {})).some(losesTypes);

@@ -8,8 +8,8 @@ export const childPath = (directory: string, name: string): string => `${directo
 const isPattern = (path: string): boolean => /[*?[\]{}\\]/.test(path);
 
 /**
- * Files that a path or pattern matches. If a file has exactly this name, only that file is meant, so that names printed by `ls` can be used as
- * they are. As in `glob`, the trash is only matched by its own name.
+ * Files that a path or pattern matches. An exact name match wins over the pattern, so that names printed by `ls` can be used unescaped. As in `glob`,
+ * wildcards do not match the trash.
  */
 export async function expand(pangu: PanguClient, pattern: string): Promise<FileStat[]> {
   if (!isPattern(pattern)) return [await pangu.stat(pattern)];
@@ -50,7 +50,7 @@ async function* below(pangu: PanguClient, entry: FileStat, recursive: boolean): 
   if (entry.type === 'directory' && recursive) for await (const child of childrenOf(pangu, entry.path)) yield* below(pangu, child, true);
 }
 
-/** Only the files. Without `recursive`, a directory is an error. */
+/** Like `walkEntries`, but yields only files. Without `recursive`, a directory is an error. */
 export async function* walkFiles(pangu: PanguClient, patterns: readonly string[], recursive: boolean): AsyncGenerator<FileStat> {
   for await (const entry of walkEntries(pangu, patterns, recursive)) {
     if (entry.type === 'file') yield entry;

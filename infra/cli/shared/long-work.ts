@@ -1,6 +1,6 @@
 /**
- * How each kind of long work is shown: its progress, and its end. Commands that start work use the entry of its kind. Commands that steer work by its id use
- * `LONG_WORK`, which has an entry for each workflow type.
+ * How to display the progress and result of each kind of long-running workflow. A command that starts one uses its kind directly. Commands that take
+ * a workflow id look the kind up in `LONG_WORK`.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
@@ -19,18 +19,18 @@ import { createPicture, LinePicture, type Picture } from '../../terminal/picture
 import { type Following, tellEnd } from '../../temporal/start-workflow.ts';
 import { describeWork, workBar, workLine } from '../pangu/work-view.ts';
 
-/** How long to wait for the plan, for which the workflow asks a master once. */
+/** How long to wait for the workflow's plan, which takes one call to a master. */
 const PLAN_MS_MAX = 5_000;
 
 export interface LongWorkKind extends Following {
-  /** `progress`: the answer to the query `progress` of this kind. */
+  /** Formats the result of this kind's `progress` query. */
   describe(progress: unknown): string;
 }
 
 function kindOf<Progress, Result>(kind: {
   picture(): Picture<Progress>;
   describe(progress: Progress, plan?: WorkPlan): string;
-  /** Whether the end is described with the plan. */
+  /** Whether the final description includes the plan. */
   showsPlan?: boolean;
   hasEndedEarly?: Following['hasEndedEarly'];
   isGood?(result: Result): boolean;
@@ -60,7 +60,7 @@ export const PANGU_WORK = kindOf<WorkProgress, WorkResult>({
   isGood: isDone,
 });
 
-/** Nodes that join or leave. */
+/** Workflows that add or remove nodes. */
 export const NODES_WORK = kindOf<NodesProgress, NodesResult>({
   picture: () => createPicture(process.stderr, nodesLine, nodeBars),
   describe: (progress) => describeNodes(progress),
@@ -84,7 +84,7 @@ const OTS_WORK = kindOf<OtsWorkProgress, OtsWorkProgress>({
   describe: describeOtsWork,
 });
 
-/** By workflow type. */
+/** All kinds, by workflow type. */
 export const LONG_WORK: ReadonlyMap<string, LongWorkKind> = new Map([
   ...Object.values(PANGU_WORKFLOWS).map((type) => [type, PANGU_WORK] as const),
   ...Object.values(NODES_WORKFLOWS).map((type) => [type, NODES_WORK] as const),

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-/** For options that only change what another one does: without it, they are wrong usage. Otherwise they would be ignored. A hook for `preAction`. */
+/** A `preAction` hook that rejects the `dependent` options unless `other` is given too. Otherwise they would be silently ignored. */
 export function needs(other: string, ...dependent: string[]): (_: Command, command: Command) => void {
   return (_, command) => {
     const isGiven = (flag: string): boolean => {

@@ -1,4 +1,4 @@
-/** What `feitian health` looks at. Causes come before what follows from them, and what can't be seen is a problem too. */
+/** A problem that `feitian health` reports. Causes are listed before their effects, and a check that fails is a problem too. */
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
 import { childrenOf } from '../../../services/dayu/client.ts';
@@ -33,7 +33,7 @@ export interface HealthProblem {
 const SOON = { timeoutMs: 5_000 };
 const FULL_SHARE = 0.95;
 const DAY_MS = 86_400_000;
-/** A worker that runs asks Temporal for work at least once a minute. */
+/** A running worker polls its Temporal task queue at least once a minute. */
 const POLL_MS_MAX = 90_000;
 
 const see = (problem: string, command: string): HealthProblem => ({ problem, advice: `see: feitian ${command}` });
@@ -57,7 +57,7 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
       services: ofMissing,
       'alerts and jobs': ofWork,
       databases: ofDatabases,
-      machines: (member: Membership) => ofMachines(member, dir),
+      guests: (member: Membership) => ofMachines(member, dir),
     };
     return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
   };
@@ -67,7 +67,7 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
     orUnknown('schedules', withTemporal(dir, scheduleProblems)),
     orUnknown('paused work', ofPaused(dir)),
   ]);
-  // A retry that fails again has the same id.
+  // Remove duplicates: a retried job that fails again has the same id.
   return [...new Map([...workers, ...services, ...schedules, ...paused].map((each) => [each.problem, each])).values()];
 }
 
@@ -123,7 +123,7 @@ async function ofReplicas(member: Membership): Promise<HealthProblem[]> {
   const master = panguMasterOf(member);
   const kinds = ['chunkUnavailable', 'chunkDamaged', 'chunkAvailable'] as const;
   const { entries } = await master.ledger({ kinds: [...kinds], sinceMs: Date.now() - DAY_MS, limit: LEDGER_LIMIT_MAX }, SOON);
-  // The newest entry of a chunk counts.
+  // Only the newest entry of each chunk counts.
   const lost = [...new Map(entries.toReversed().map(({ chunk, kind }) => [chunk, kind])).values()].filter(
     (kind) => kind !== 'chunkAvailable',
   );
@@ -136,7 +136,7 @@ async function ofReplicas(member: Membership): Promise<HealthProblem[]> {
 
 async function ofMachines(member: Membership, dir: string): Promise<HealthProblem[]> {
   return (await machineStatuses(member, dir)).flatMap(({ name, problems }) =>
-    problems.map((problem) => see(`the machine ${name}: ${problem}`, `ecs status ${name}`)),
+    problems.map((problem) => see(`the guest ${name}: ${problem}`, `ecs status ${name}`)),
   );
 }
 
@@ -165,7 +165,7 @@ async function ofWork(member: Membership): Promise<HealthProblem[]> {
           `job status ${shellWords([workflowId])}`,
         ),
       ),
-    // The lines above name the jobs of that alert.
+    // Skip the JobFailing alert, because its jobs are already listed above.
     ...events
       .filter(({ state, alert }) => state === 'firing' && alert !== 'JobFailing')
       .map(({ alert, summary }) => see(`the alert ${alert} fires: ${summary}`, 'events')),

@@ -13,7 +13,7 @@ import { UsageError } from '../../terminal/action.ts';
 import { clusterIn } from '../../connect/cluster.ts';
 import type { Verb } from '../shared/verb.ts';
 
-/** The options about the server for mail. */
+/** Options for the SMTP server. */
 export interface SmtpOptions {
   /** Such as `smtp://user@mail.example.org:587`. */
   smtp?: string | undefined;
@@ -27,7 +27,7 @@ export const withSmtpOptions = (command: Verb): Verb =>
     .option('--smtp-password-file <file>', 'has the password of that user')
     .option('--smtp-from <address>', 'the sender (default: the user, if that is an address)');
 
-/** Mail can be refused later. Alertmanager before 0.28 does not even tell whether the server took the text. */
+/** Describes the delivered test messages. Mail can still bounce, and Alertmanager before 0.28 does not report whether it was accepted. */
 export const acceptedLines = (sent: readonly Delivery[]): string[] =>
   sent
     .filter(({ error }) => error === undefined)
@@ -39,7 +39,7 @@ export function assertAllSent({ sent }: { sent: readonly Delivery[] }): true {
   return true;
 }
 
-/** Errors: UsageError */
+/** Validates the notification targets and SMTP options. Errors: UsageError */
 export function parseNotify(targets: readonly string[], { smtp, smtpPasswordFile, smtpFrom }: SmtpOptions): Notify {
   const to = targets.filter((target) => target !== 'none');
   const problem = to.map((target) => targetProblem(target, smtp !== undefined)).find((each) => each !== undefined);
@@ -62,7 +62,7 @@ function parseServer(smtp: string): { host: string; user?: string } {
   return { host: `${url.hostname}:${port}`, ...(url.username === '' ? {} : { user: decodeURIComponent(url.username) }) };
 }
 
-/** Changes who is told, at once and for all later starts of the cluster, and sends them a test message. */
+/** Sets the recipients of alerts, now and for later starts of the cluster, and sends them a test message. */
 export async function setNotify(dir: string, notify: Notify): Promise<TestMessage[]> {
   const { alertmanager, name } = await clusterIn(dir);
   if (!alertmanager) throw new Error('this cluster runs no Alertmanager; for one of your own, set up receivers in its alertmanager.yml');

@@ -5,7 +5,7 @@ import type { Capability } from '../../../services/zhongkui/contract.ts';
 /** These services run on the Nuwa servers or at a known address, so finding them needs no rights in Nuwa. */
 const FOUND_BY_ADDRESS = ['nuwa', 'zhongkui'];
 
-/** All other services are found through their registrations in Nuwa. A token that may not read these is useless, so warn about it. */
+/** Returns a warning if a token cannot read the service registrations in Nuwa. Without that right it cannot find other services. */
 export function finderHint(capabilities: readonly Capability[]): string | undefined {
   const named = capabilities.map(({ resource }) => parseResource(resource)).find(({ scheme }) => !FOUND_BY_ADDRESS.includes(scheme));
   if (!named) return undefined;

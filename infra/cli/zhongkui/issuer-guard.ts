@@ -18,7 +18,7 @@ export async function cutOffBy(keys: KeyDirectory, of: string, nowMs: number): P
     `${of} is the ${trusted.untilMs === undefined ? 'current' : 'previous'} key of the issuer. Revoking it ends every token that it signed${names === '' ? '' : `: ${names}`}.`,
     'Within half a minute all processes would refuse each other and all users. Replace the key first:',
     ...(trusted.untilMs === undefined ? ['  feitian key rotate issuer            makes a new key; both are valid for a while'] : []),
-    '  feitian down, then feitian up        gives new tokens to all; on many machines, run feitian key roles again and copy the files',
+    '  feitian down, then feitian up        gives new tokens to all; on many hosts, run feitian key roles again and copy the files',
     `  feitian key revoke ${of.startsWith('-') ? '-- ' : ''}${of}`,
     '--force revokes it anyway. To recover from that, use the same three commands.',
   ].join('\n');
@@ -46,8 +46,8 @@ function hangingOn(issuer: string, issued: readonly IssuedRecord[], nowMs: numbe
 }
 
 /**
- * Identities of this directory whose tokens are no longer valid because a key they depend on was replaced and the overlap is over, and since
- * when. For the identities in `needed`, also those whose key or token was revoked. For others, a revocation was intended.
+ * Lists this directory's identities whose tokens have become invalid because a key they depend on was rotated and the overlap has ended. Revoked
+ * identities are listed only if they are in `needed`; other revocations are taken as intended.
  */
 export async function leftBehind(
   directory: string,
@@ -58,7 +58,7 @@ export async function leftBehind(
   const views = await keyViews(keys, await keys.store.list(), await trustedKeys(keys));
   return views.flatMap(({ name = '', token, revoked = token?.revoked }) => {
     if (name === 'issuer' || !token || token.expiresAtMs <= nowMs) return [];
-    // The issuer's current key is revoked, which affects all tokens and has another solution: see `revokedIssuer`.
+    // The issuer's current key is revoked. That affects all tokens and has a different fix, which `revokedIssuer` leads to.
     if (revoked?.of === token.issuer && token.issuerUntilMs === undefined) return [];
     if (revoked)
       return revoked.fromMs <= nowMs && (revoked.reason.startsWith(REPLACED) || needed.includes(name))

@@ -7,8 +7,8 @@ export const FORCE_OPTION = ['--force', 'overwrite the file of --out if it exist
 export const isStdout = (out: string): boolean => out === '-';
 
 /**
- * Writes the result of a command to `--out`. Does not overwrite files by default, because it could be the only copy of a key. Errors: KeyExists;
- * KeyUnsafe (not a regular file).
+ * Writes a command's result to `--out`. By default it does not overwrite a file, which could be the only copy of a key. Errors: KeyExists; KeyUnsafe
+ * (not a regular file).
  */
 export async function writeOut(out: string, content: string, force = false): Promise<void> {
   if (isStdout(out)) return void process.stdout.write(content);

@@ -40,12 +40,12 @@ export async function putNewKey({ store }: KeyDirectory, file: string, keyPair: 
 
 export interface Holder {
   holder: PublicKey;
-  /** The file with the private key, if it is on this machine. */
+  /** The file with the private key, if it is on this host. */
   file?: string;
   name?: string;
 }
 
-/** Resolves the future holder of a token: a key on this machine, or a public key. */
+/** Resolves the future holder of a token: a key on this host, or a public key. */
 export async function holderOf(keys: KeyDirectory, who: string): Promise<Holder> {
   const path = placeOf(keys, who);
   const text = isPath(who) ? await readTextInput(path).catch(() => '') : '';
@@ -79,7 +79,7 @@ export type Subject = { kind: 'key'; file: KeyFile } | { kind: 'public'; key: Pu
 
 const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]+(~[\w-]+\.[\w-]+\.[\w-]+)*$/;
 
-/** Resolves what to show: a key on this machine, any file with a key or token, or a token given directly. */
+/** Resolves what to show: a key on this host, any file with a key or token, or a token given directly. */
 export async function subjectOf(keys: KeyDirectory, what: string): Promise<Subject> {
   if (TOKEN.test(what)) return { kind: 'token', token: what };
   const path = what === '-' ? what : placeOf(keys, what);

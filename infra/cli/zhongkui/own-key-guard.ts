@@ -22,9 +22,9 @@ export async function lockedOutBy(dir: string, of: string): Promise<string | und
   ].join('\n');
 }
 
-/** How to get a new key on the machine with the issuer. */
+/** The commands that create a new key, to be run on the issuer's host. */
 function wayBackOf(name: string): string {
-  if (name === ADMIN || name.startsWith('service/')) return 'feitian down, feitian up (many machines: feitian key roles)';
+  if (name === ADMIN || name.startsWith('service/')) return 'feitian down, feitian up (many hosts: feitian key roles)';
   const who = name.replace(/^user\//, '');
   return `feitian key create ${who}, feitian key grant ${who} …`;
 }
