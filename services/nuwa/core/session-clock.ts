@@ -2,15 +2,15 @@ import { Deadlines } from './deadlines.ts';
 import type { TreeState } from './tree/state.ts';
 
 /**
- * Tracks when each session was last heard of. Only the leader does this, and only in memory. A new leader gives every session its full TTL again,
- * which can only lengthen its life. A session that is being closed can no longer be renewed. Otherwise a client could be told that its session
- * lives, and then find its nodes deleted.
+ * Tracks the expiry deadline of each session. Only the leader does this, and only in memory. A new leader gives every session its full TTL again,
+ * which can only lengthen its life. A session that is being closed can no longer be renewed. Otherwise a client could be told that its session is
+ * alive, and then find its nodes deleted.
  *
- * Deadlines use an internal clock that advances by at most `everyMs` between two checks. If this process was suspended, it could not hear from
- * any client, so that time does not count.
+ * Deadlines use an internal clock that advances by at most `everyMs` between two checks. If this process was suspended, it could not receive
+ * keep-alives, so that time does not count.
  *
- * The cost of a check depends on the sessions that are due or were silent for a TTL, not on all sessions. For this, the clock must be told about
- * each session that is opened (`touch`) or closed (`closed`). If the counts differ, it finds the missing ones with a full scan.
+ * The cost of a check depends on the sessions that are due or were silent for a TTL, not on all sessions. For this, the clock must be told about each
+ * session that is opened (`touch`) or closed (`closed`). If the counts differ, it finds the missing ones with a full scan.
  */
 export class SessionClock {
   readonly #entries = new Map<string, { deadlineMs: number; closing: boolean }>();

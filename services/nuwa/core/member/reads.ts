@@ -1,11 +1,11 @@
 import type { WaitId } from './types.ts';
 
 /**
- * Linearizable reads and keep-alives of this server's clients, collected into asks. An ask is one request to the leader. The leader answers it
- * with a log index after a quorum has confirmed that it was still the leader when the request arrived (section 6.4). A read may look at the tree
- * when this server has applied that index. Asks have no side effects, so unlike changes they can simply be repeated.
+ * Linearizable reads and keep-alives of this server's clients, batched into ReadIndex requests to the leader (Raft dissertation, section 6.4). The
+ * leader answers with a log index after a quorum has confirmed that it was still the leader when the request arrived. A read may access the tree once
+ * this server has applied that index. The requests have no side effects, so unlike changes they can simply be repeated.
  *
- *   held --asked--> asked --answered with an index--> confirmed --applied up to that index--> ready
+ *   held --sent to the leader--> asked --answered with an index--> confirmed --applied up to that index--> ready
  *     ^---the leader changed, or could not answer---/
  */
 export interface Ask {
@@ -18,7 +18,7 @@ export interface Ask {
 export interface Confirmed {
   readonly ask: Ask;
   readonly index: number;
-  /** Sessions of the keep-alives that have ended. Undefined if this server is the leader; it then checks them when it has applied `index`. */
+  /** The keep-alives' sessions that have ended. Undefined if this server is the leader; it then checks them when it has applied `index`. */
   readonly gone: readonly string[] | undefined;
 }
 
@@ -60,7 +60,7 @@ export class OwnReads {
     this.#held.push(ask);
   }
 
-  /** The leader is gone, so these must be asked again. */
+  /** Requeues all unanswered requests, because the leader is lost. */
   holdAllAsked(): void {
     for (const ask of this.#asked.values()) this.#held.push(ask);
     this.#asked.clear();
@@ -73,7 +73,7 @@ export class OwnReads {
     return ready;
   }
 
-  /** Removes and returns asks that were received before this tick and have no answer. */
+  /** Removes and returns the unfinished requests that were received before this tick. */
   takeOlder(tick: number): Ask[] {
     const old = this.#held.filter(({ sinceTick }) => sinceTick < tick);
     if (old.length > 0) this.#held = this.#held.filter(({ sinceTick }) => sinceTick >= tick);
@@ -82,7 +82,7 @@ export class OwnReads {
       this.#asked.delete(askId);
       old.push(ask);
     }
-    // Confirmed, but this server does not reach the index, because it has been cut off since.
+    // A confirmed request can time out too, if this server was partitioned before it reached the index.
     for (const { ask } of this.#confirmed) if (ask.sinceTick < tick) old.push(ask);
     this.#confirmed = this.#confirmed.filter(({ ask }) => ask.sinceTick >= tick);
     return old;

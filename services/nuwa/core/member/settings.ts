@@ -24,12 +24,12 @@ export interface MemberOptions {
 }
 
 export const TICK_MS = 25;
-/** In a quiet group, the leader gets this many ticks at once, and a follower at most the second number (group/ticker.ts). */
+/** In an idle group, ticks are batched: the leader gets REST_TICKS at once, and a follower at most RESTED_TICKS_MAX (group/ticker.ts). */
 export const REST_TICKS = 8;
 export const RESTED_TICKS_MAX = 10;
 /**
- * An election starts after 1 to 1.5 s without a heartbeat, which is several times the delay that a busy machine causes. A broken connection is
- * noticed at once.
+ * An election starts after 1 to 1.5 s without a heartbeat, which is several times the delay that a busy host causes. A broken connection is noticed
+ * at once.
  */
 export const MEMBER_TIMING: RaftTiming = { electionTicks: 40, heartbeatTicks: 4 };
 /**
@@ -38,15 +38,18 @@ export const MEMBER_TIMING: RaftTiming = { electionTicks: 40, heartbeatTicks: 4 
  */
 export const LEASE_MS = 600;
 export const MEMBER_LIMITS: RaftLimits = { appendBytesMax: 1024 * 1024, inflightMax: 64, keptBytesMax: 16 * 1024 * 1024 };
-/** Some minutes of heavy writing. */
+/** Size of the buffer of recent events: a few minutes of heavy writing. */
 export const MEMBER_RING: RingBounds = { eventsMax: 65_536, bytesMax: 64 * 1024 * 1024 };
 
-/** How often the leader is told which clients were heard of, and checks for expired sessions. A session can live this much longer than its TTL, and in a quiet group by REST_TICKS. */
+/**
+ * How often followers report active sessions to the leader, and the leader checks for expired ones. A session can outlive its TTL by this much, or by
+ * REST_TICKS in an idle group.
+ */
 export const SESSION_TICKS = 4;
 export const REAP_TICKS = 40;
 /**
- * Times in election timeouts. Requests that wait for a leader, and reads that wait for the leader's answer, fail after the first time; changes after
- * the second.
+ * Timeouts, as multiples of the election timeout. HELD_TIMEOUTS applies to requests that wait for a leader and to reads that wait for its answer;
+ * SENT_TIMEOUTS to changes that were sent to the leader.
  */
 export const HELD_TIMEOUTS = 2;
 export const SENT_TIMEOUTS = 4;

@@ -8,9 +8,9 @@ import type { TreeState } from '../tree/state.ts';
  * `member.step(event, now)` returns what to send, write and answer. The real server (../../group) connects it to sockets and files. The simulator
  * runs a group of members from a seed.
  *
- * A change takes this way: submit → (forwarded to the leader) → log → committed → applied on every server → answered by the server that received
- * it, in the order of the log. If its result is unknown (the leader changed, or a message was lost), it is reported as `lost`, and the client
- * repeats it with the same request number.
+ * The path of a change: submit → (forwarded to the leader) → log → committed → applied on every server → answered by the server that received it, in
+ * log order. If its result is unknown (the leader changed, or a message was lost), it is reported as `lost`, and the client retries it with the same
+ * request number.
  */
 export interface Now {
   readonly monotonicMs: number;
@@ -30,7 +30,7 @@ export type MemberEvent =
   | { readonly kind: 'read'; readonly ids: readonly WaitId[] }
   /** Renews a session. The answer is in `alive`, after the leader has recorded it while it was certainly the leader. */
   | { readonly kind: 'keepAlive'; readonly id: WaitId; readonly session: string }
-  /** Sessions whose clients were heard of. Needs no answer. */
+  /** Renews sessions whose clients were active. Needs no answer. */
   | { readonly kind: 'touch'; readonly sessions: readonly string[] }
   | { readonly kind: 'written'; readonly seq: number }
   | { readonly kind: 'compacted'; readonly index: number }
@@ -46,14 +46,14 @@ export type MemberEvent =
 /** Messages between servers. `batch` is an encoded CommandBatch. */
 export type PeerMessage =
   | { readonly kind: 'raft'; readonly message: RaftMessage }
-  /** Brings changes of this server's clients to the leader. It appends them, or replies `refused` with the same `batchId`. */
+  /** Forwards changes of this server's clients to the leader, which appends them or replies `refused` with the same `batchId`. */
   | { readonly kind: 'forward'; readonly term: number; readonly batchId: number; readonly batch: Uint8Array }
   | { readonly kind: 'refused'; readonly batchId: number }
-  /** Asks the leader to confirm a read, and names sessions to renew. The answer lists which of them have ended. */
+  /** A ReadIndex request to the leader, with sessions to renew. The answer lists those that have ended in `gone`. */
   | { readonly kind: 'ask'; readonly term: number; readonly askId: number; readonly sessions: readonly string[] }
   | { readonly kind: 'answer'; readonly askId: number; readonly index: number; readonly gone: readonly string[] }
   | { readonly kind: 'noAnswer'; readonly askId: number }
-  /** Names sessions to renew to the leader, which does not answer. */
+  /** Sessions for the leader to renew. There is no reply. */
   | { readonly kind: 'touched'; readonly sessions: readonly string[] };
 
 export interface MemberEffects {
@@ -64,7 +64,7 @@ export interface MemberEffects {
   afterWrite: { to: ServerId; message: PeerMessage }[];
   /** The replies to clients, in log order. */
   replies: { id: WaitId; reply: Reply }[];
-  /** Reads that may now look at the tree. */
+  /** Reads that may now access the tree. */
   readable: WaitId[];
   alive: { id: WaitId; lives: boolean }[];
   /** The result is unknown, or there is no leader: the client must try again, here or on another server. */
@@ -76,7 +76,7 @@ export interface MemberEffects {
   /** The tree was replaced by a later one, and some changes in between are unknown. Watchers must read everything again. */
   eventsMissed: boolean;
   fetchSnapshot?: { from: ServerId; index: number };
-  /** This server now follows another leader, or none. What its clients assume may be outdated. */
+  /** This server now follows another leader, or none, so its clients' view may be stale. */
   leaderChanged: boolean;
 }
 

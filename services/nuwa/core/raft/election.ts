@@ -8,24 +8,24 @@ import type { RaftMessage, ServerId } from './types.ts';
 /**
  * Leader election (dissertation, sections 3.4, 3.6.1, 4.2.3 and 9.6).
  *
- * A server that hears no leader first asks whether it would be elected (pre-vote, 9.6). So a server that was cut off or cannot win never raises
- * the terms of the others. Servers that heard a leader within the shortest election timeout refuse both pre-votes and votes (4.2.3). So a living
- * leader is not deposed by a server that merely lost contact with it, such as a removed one. Only the leader's own wish overrides this (`force`,
- * leadership transfer). In return, a leader that hears no majority steps down (6.2, checkQuorum), so that nobody waits for a leader without
+ * A server that hears from no leader first asks whether it would be elected (pre-vote, 9.6). So a server that was partitioned or cannot win never
+ * raises the terms of the others. Servers that heard from a leader within the minimum election timeout refuse both pre-votes and votes (4.2.3). So a
+ * live leader is not deposed by a server that merely lost contact with it, such as a removed one. Only a leadership transfer overrides this
+ * (`force`). In return, a leader that loses contact with a majority steps down (6.2, checkQuorum), so that nobody waits for a leader without
  * followers.
  *
- * A broken connection says more than silence (`peerLost`): a follower that loses its leader this way stops refusing, and runs after a short
- * random delay. The pre-vote keeps this safe: if the others still hear the leader, they refuse and nothing happens.
+ * A broken connection is stronger evidence than silence (`peerLost`): a follower that loses its leader this way stops refusing votes, and campaigns
+ * after a short random delay. The pre-vote keeps this safe: if the others still hear from the leader, they refuse and nothing happens.
  */
 
-/** Followers that lost the connection to their leader run within this fraction of an election timeout, at random times to avoid split votes. */
+/** Followers that lost the connection to their leader campaign within this fraction of an election timeout, at random times to avoid split votes. */
 const LOST_LEADER_FRACTION = 1 / 4;
 
 function lostLeaderTicks(server: Server): number {
   return 1 + server.random.int(Math.max(2, Math.floor(server.timing.electionTicks * LOST_LEADER_FRACTION)));
 }
 
-/** Runs for leader after an election timeout. A server that may not run forgets its leader then, so that it votes for others. */
+/** Starts an election after the election timeout. A server that may not be a candidate only forgets its leader, so that it can vote. */
 export function tickElection(server: Server): void {
   if (server.tick - server.calmSinceTick < server.timeoutTicks) return;
   if (server.mayRun) {
@@ -46,7 +46,7 @@ function runSoon(server: Server, ticks: number): void {
   if (server.calmSinceTick + server.timeoutTicks - server.tick > ticks) server.runAfter(ticks);
 }
 
-/** Asks who would vote for it (section 9.6). Its term does not change and nothing is written, because a pre-vote is not binding. */
+/** Starts a pre-vote (section 9.6). The term does not change and nothing is written, because a pre-vote is not binding. */
 export function becomePreCandidate(server: Server): void {
   server.role = 'preCandidate';
   server.leader = undefined;
@@ -71,7 +71,7 @@ export function becomeCandidate(server: Server, force: boolean): void {
   requestVotes(server, { pre: false, force });
 }
 
-/** The leader hands over to this server. */
+/** Starts an election at once, because the leader is transferring its leadership to this server. */
 export function handleTimeoutNow(server: Server, from: ServerId): void {
   if (server.role === 'follower' && server.leader === from && server.mayRun) becomeCandidate(server, true);
 }
@@ -105,7 +105,7 @@ export function handleVote(server: Server, from: ServerId, message: RaftMessage 
   }
   if (pre) {
     server.send(from, { kind: 'voteReply', term, pre, granted: true });
-    // This server is about to run too. Two candidates at once may both fail, so let the other one try first.
+    // This server is about to campaign too. Two candidates at once may split the vote, so let the other one try first.
     if (server.role === 'follower' && server.leader === undefined) deferRun(server);
     return;
   }
@@ -120,12 +120,12 @@ function deferRun(server: Server): void {
 }
 
 /**
- * Whether there is a leader that this server hears. This is also true for the leader itself: if it hears no majority, it steps down within the same
- * time (checkQuorum).
+ * Whether this server has heard from a leader recently. Always true for the leader itself, which steps down within the same time if it loses contact
+ * with a majority (checkQuorum).
  */
 function followsLiveLeader(server: Server): boolean {
   if (server.role === 'leader') return true;
-  // It may have heard a leader just before it was restarted.
+  // With leases, a server may have acknowledged a leader just before it was restarted.
   if (leases(server) && server.tick < server.timing.electionTicks) return true;
   return server.leader !== undefined && server.tick - server.calmSinceTick < server.timing.electionTicks;
 }
@@ -141,9 +141,9 @@ export function handleVoteReply(server: Server, from: ServerId, reply: RaftMessa
   if (reply.granted && reply.term !== server.term + (reply.pre ? 1 : 0)) return;
   if (reply.granted || !election.votes.has(from)) election.votes.set(from, reply.granted);
   maybeWin(server);
-  // After a refusal, run again after a short random delay. A server that refuses a pre-vote heard the leader slightly later than we did, so it will
-  // soon time out too. A refused vote means that a rival ran at the same time, and both may fail: the one with the shorter delay runs again first.
-  // The delay is long enough for votes in transit to arrive and decide the election after all.
+  // After a refusal, campaign again after a short random delay. A server that refuses a pre-vote heard from the leader slightly later than we did, so
+  // it will soon time out too. A refused vote means that there is a rival candidate, and both may fail: the one with the shorter delay tries again
+  // first. The delay is long enough for votes in transit to arrive and decide the election after all.
   if (!reply.granted && server.election === election) runSoon(server, lostLeaderTicks(server) + 1);
 }
 

@@ -80,7 +80,7 @@ export function tickLeader(server: Server, leading: Leading, nowMs: number | und
   if (++leading.heartbeatElapsedTicks >= server.timing.heartbeatTicks) beginRound(server, leading, nowMs);
 }
 
-/** Section 6.2: a leader that has heard no majority for an election timeout steps down. */
+/** CheckQuorum (section 6.2): a leader steps down if it has not heard from a majority for an election timeout. */
 function hearsMajority(server: Server, { progress }: Leading): boolean {
   return hasMajority(server.voters, (id) => id === server.id || server.isActive(progress.get(id)!));
 }

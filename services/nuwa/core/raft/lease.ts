@@ -36,7 +36,7 @@ export class Lease {
   }
 }
 
-/** There are more unanswered rounds only if no server answers. */
+/** Cap on unanswered rounds. It is reached only if no server answers. */
 const ROUNDS_MAX = 64;
 
 export function leases({ timing }: Server): boolean {

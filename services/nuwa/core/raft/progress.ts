@@ -1,24 +1,24 @@
 /**
- * What a leader knows about another member, and how it sends to it (dissertation, sections 3.5 and 10.2.1).
+ * What a leader knows about another member, and how it replicates to it (dissertation, sections 3.5 and 10.2.1).
  *
- * - `probe`: it is unknown where the logs diverge. Send one append at a time; its answer tells.
- * - `replicate`: the logs agree up to `matchIndex`. Send entries without waiting for answers, with a limited number of appends in transit;
- *   `nextIndex` is the next entry to send. A lost append is noticed with the next heartbeat, whose `prevIndex` then does not match.
- * - `snapshot`: the entries that it needs are compacted. Offer the snapshot with every heartbeat until it has it.
+ * - `probe`: it is unknown where the logs diverge. Send one append at a time, and learn from its answer.
+ * - `replicate`: the logs agree up to `matchIndex`. Pipeline a limited number of appends; `nextIndex` is the next entry to send. A lost append is
+ *   noticed with the next heartbeat, whose `prevIndex` then does not match.
+ * - `snapshot`: the entries that the member needs are compacted. Offer the snapshot with every heartbeat until it has it.
  *
- * 1. matchIndex < nextIndex. matchIndex never decreases, because entries on a follower's disk stay there during this term. (A server that lost
- *    its disk counts as another server: remove it and add it under a new name.)
- * 2. `#underWay`: last indexes of unanswered appends, ascending, all in matchIndex+1..nextIndex-1; only in `replicate`.
+ * 1. matchIndex < nextIndex. matchIndex never decreases, because entries on a follower's disk stay there during this term. (A server that lost its
+ *    disk counts as another server: remove it and add it under a new name.)
+ * 2. `#inFlight`: last indexes of unanswered appends, ascending, all in matchIndex+1..nextIndex-1; only in `replicate`.
  */
 export class Progress {
   state: 'probe' | 'replicate' | 'snapshot' = 'probe';
   matchIndex = 0;
   nextIndex: number;
-  /** The latest heartbeat round that it answered. */
+  /** The latest heartbeat round that the member answered. */
   ackedRound = 0;
-  /** The tick of its last message. */
+  /** The tick of the member's last message. */
   heardTick: number;
-  /** The latest commit index that was sent to it. */
+  /** The latest commit index that was sent to the member. */
   toldCommit = 0;
   /** Whether the probing append was sent, in the state `probe`. */
   #probing = false;
@@ -70,7 +70,7 @@ export class Progress {
     this.#underWay.push(lastIndex);
   }
 
-  /** The member has the log up to `matchIndex`. @returns whether this was unknown */
+  /** Records that the member has the log up to `matchIndex`. @returns whether this is new information */
   accepted(matchIndex: number): boolean {
     const news = matchIndex > this.matchIndex;
     if (news) this.matchIndex = matchIndex;

@@ -22,9 +22,9 @@ import type { RaftEvent, ServerId } from './types.ts';
 export interface PendingRead {
   readonly id: number;
   readonly from: ServerId | undefined;
-  /** The follower that confirmed, with its request, that it still follows this leader. */
+  /** The follower whose request itself confirms that it still follows this leader. */
   readonly confirmedBy: ServerId | undefined;
-  /** The index that the reader must have applied; -1 until condition 1 is met. */
+  /** The index that the reader must have applied; -1 until an entry of the leader's term is committed. */
   index: number;
   /** The round that will confirm it; Infinity if none has started since it arrived. */
   round: number;
@@ -72,7 +72,7 @@ export function acknowledgeRound(server: Server, leading: Leading, progress: Pro
   answerConfirmed(server, leading);
 }
 
-/** Called when condition 1 is met. */
+/** Assigns the read index to reads that arrived before the first entry of this term was committed. */
 export function indexEarlyReads(server: Server, leading: Leading): void {
   let any = false;
   for (const read of leading.reads) {

@@ -19,7 +19,7 @@ export function handleAppendReply(server: Server, from: ServerId, reply: RaftMes
       progress.becomeReplicate();
     }
     if (news && reply.matchIndex > server.commitIndex) advanceCommit(server);
-    // If the commit was its own removal, it no longer leads.
+    // If the commit was this server's own removal, it no longer leads.
     if (server.leading !== leading) return;
     sendAppends(server, from, progress);
     tellCommit(server, from, progress);

@@ -21,7 +21,7 @@ export function sendAppends(server: Server, to: ServerId, progress: Progress): v
 }
 
 /**
- * Sends an append without entries. It tells that this server leads and what is committed, and its `prevIndex` checks that all earlier appends
+ * Sends an append without entries. It asserts the leadership and carries the commit index, and its `prevIndex` checks that all earlier appends
  * arrived.
  */
 export function sendHeartbeat(server: Server, to: ServerId, progress: Progress): void {

@@ -29,7 +29,7 @@ export interface RaftOptions {
 
 /** State that only a leader has (dissertation, figure 3.1, "volatile state on leaders"). */
 export interface Leading {
-  /** For each other member. */
+  /** Replication progress of each other member. */
   readonly progress: Map<ServerId, Progress>;
   /** Index of the noop that opened the term. All entries from here on are of this term. */
   readonly firstIndex: number;
@@ -78,7 +78,7 @@ export class Server {
 
   /** Ticks since the start of this server. */
   tick = 0;
-  /** When it last heard the leader, gave a vote or ran for leader, and how many ticks after that it runs. */
+  /** The election timer: the tick of its last reset (a message from the leader, a vote or a campaign), and its length. */
   calmSinceTick = 0;
   timeoutTicks = 0;
 
@@ -133,8 +133,8 @@ export class Server {
   }
 
   /**
-   * Whether the leader heard from a member recently. At the start of the term, all members count as recently heard, so that a new leader has time
-   * to hear from them.
+   * Whether the leader heard from a member recently. At the start of the term all members count as active, so that a new leader has time to hear from
+   * them.
    */
   isActive(progress: Progress): boolean {
     return this.tick - progress.heardTick < this.timing.electionTicks;
@@ -146,7 +146,7 @@ export class Server {
     this.runAfter(electionTicks + this.random.int((electionTicks >> 1) + 1));
   }
 
-  /** Restarts the current election timeout with the same length, or a new one if it was shortened. */
+  /** Restarts the election timer with the same length, or with a new random one if it was shortened. */
   calm(): void {
     if (this.timeoutTicks < this.timing.electionTicks) this.rest();
     else this.calmSinceTick = this.tick;

@@ -2,9 +2,9 @@ import type { Leading, Server } from './server.ts';
 import type { ServerId } from './types.ts';
 
 /**
- * Leadership transfer (dissertation, section 3.10): the leader accepts no more proposals, brings the target's log up to date, and tells it to run
- * at once. The target requests votes with `force`, because the others still hear their leader (section 4.2.3). If it is not elected within an
- * election timeout, the old leader continues.
+ * Leadership transfer (dissertation, section 3.10): the leader accepts no more proposals, brings the target's log up to date, and tells it to
+ * campaign at once. The target requests votes with `force`, because the others still hear from their leader (section 4.2.3). If it is not elected
+ * within an election timeout, the old leader continues.
  */
 export function transfer(server: Server, to: ServerId): void {
   const { leading, out } = server;
@@ -26,7 +26,7 @@ function problemOf(server: Server, leading: Leading, to: ServerId): string | und
   return undefined;
 }
 
-/** Tells the target to run when it has all entries. */
+/** Sends `timeoutNow` to the target once it has all entries. */
 export function maybeHandOver(server: Server, { transfer: wanted, progress }: Leading): void {
   if (wanted && progress.get(wanted.to)?.matchIndex === server.log.lastIndex) sendTimeoutNow(server, wanted.to);
 }
@@ -38,7 +38,7 @@ export function tickTransfer(server: Server, leading: Leading): void {
   else if (leading.heartbeatElapsedTicks === 0) maybeHandOver(server, leading);
 }
 
-/** Called when a leader leaves. Lets the voter with the most entries run at once, so that the group need not wait for an election timeout. */
+/** Called when a leader leaves. Makes the voter with the most entries campaign at once, so that the group need not wait for an election timeout. */
 export function nameSuccessor(server: Server, { progress }: Leading): void {
   let best: ServerId | undefined;
   for (const voter of server.voters) {

@@ -53,7 +53,7 @@ export interface SnapshotMark {
   readonly config: GroupConfig;
 }
 
-// ---- what happens to a server ----
+// ---- events ----
 
 export type RaftEvent =
   /** One tick has passed; its length is up to the owner (see RaftTiming). `nowMs`: monotonic clock, only needed for leases. */
@@ -100,7 +100,7 @@ export type MemberChange =
   /** The server has a new address. */
   | { readonly kind: 'move'; readonly id: ServerId; readonly address: string };
 
-// ---- what servers say to one another ----
+// ---- messages between servers ----
 
 export type RaftMessage =
   /** `pre`: a pre-vote, which changes no terms (section 9.6). `force`: requested by the leader itself (leadership transfer, section 4.2.3). */
@@ -214,7 +214,7 @@ export interface RaftStatus {
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly config: GroupConfig;
-  /** How far the leader knows each other member to be. It is empty on other servers. */
+  /** Replication progress of each other member. Empty except on the leader. */
   readonly progress: readonly {
     readonly id: ServerId;
     readonly matchIndex: number;
