@@ -60,8 +60,8 @@ export interface PanguOptions {
   cluster: string;
   kuafu: KuafuClient;
   /**
-   * Its session keeps the leases of files that are open for writing. Without it there are no leases: another writer may open such a file, which
-   * closes it for the first one.
+   * The Nuwa session holds the leases of files that are open for writing. Without `nuwa` there are no leases: another writer may open such a file,
+   * which closes it for the first one.
    */
   nuwa?: NuwaClient;
   /** The node on which this process runs: first replicas are written there, and reads prefer it. */
@@ -215,7 +215,8 @@ class Client implements PanguClient {
     const { files = null, bytes = null } = quota ?? {};
     if (quota && files === null && bytes === null) throw new PanguError('EINVAL', 'a quota limits files, bytes or both');
     for (const limit of [files, bytes])
-      if (limit !== null && !(Number.isSafeInteger(limit) && limit >= 0)) throw new PanguError('EINVAL', `no limit: ${limit}`);
+      if (limit !== null && !(Number.isSafeInteger(limit) && limit >= 0))
+        throw new PanguError('EINVAL', `a quota limit must be a non-negative integer, not ${limit}`);
     await this.#masters.setQuota({ path: this.#path(directory), filesMax: files, bytesMax: bytes });
   }
 

@@ -8,17 +8,17 @@ import { connectMasters, type Masters } from './masters.ts';
 import { SortedRuns } from './sorted-runs.ts';
 
 /**
- * Finds files whose chunks are on the disks but in no row, and restores them without copying data.
+ * Recovers lost files, whose chunks are on disk but have no rows in the database, without copying data.
  *
- * Chunk servers list their chunks page by page. These are sorted by file and combined into files, which are then sorted by path. Only the chunks
- * of one file are in memory at a time. A restored file has rows and is not found again, so an interrupted run can simply be repeated.
+ * Chunk servers list their chunks page by page. These are sorted by file and combined into files, which are then sorted by path. Only the chunks of
+ * one file are in memory at a time. A restored file has rows and is not found again, so an interrupted run can simply be repeated.
  */
 const PAGE = HEADERS_MAX;
 /** Enough to read a chunk of 64 MiB from busy disks, on one node after the other. */
 const SECURE_TIMEOUT_MS = 5 * 60_000;
 const NODES_AT_ONCE = 8;
 const FILES_AT_ONCE = 8;
-/** Errors that all other files would have too. */
+/** Errors that end the whole run, because every other file would get them too. */
 const ENDING = ['EDQUOT', 'Unavailable', 'DeadlineExceeded', 'PermissionDenied', 'Unimplemented'];
 
 export interface Skipped {
@@ -36,7 +36,7 @@ export interface LostFilesOptions {
   onProgress?: (chunkFiles: number) => void;
 }
 
-/** Ordered by path. Of files with the same path the newest is first; chunks without an origin are at the end. */
+/** Yields lost files ordered by path. Among files with the same path the newest is first; chunks without an origin come last. */
 export async function* findLostFiles(kuafu: KuafuClient, cluster: string, options: LostFilesOptions = {}): AsyncIterable<StrayFile> {
   const replicas = new SortedRuns<StrayReplica>();
   const files = new SortedRuns<StrayFile>();
@@ -106,7 +106,7 @@ export interface Adopted {
 }
 
 /**
- * Restores everything that `findLostFiles` finds, several files in parallel. `tell` is called for each file, with the error if there was one.
+ * Restores everything that `findLostFiles` finds, several files in parallel. `onResult` is called for each file, with the error if there was one.
  * EDQUOT, or a cluster that does not answer, ends the run.
  */
 export async function adoptLostFiles(
@@ -115,7 +115,7 @@ export async function adoptLostFiles(
   options: AdoptOptions & LostFilesOptions,
   tell: (file: StrayFile, outcome: Adopted) => void | Promise<void>,
 ): Promise<void> {
-  /** Running, by path. Of files with the same path the first one gets it. */
+  /** Running restores, by path. Files with the same path run in order, so that the first one gets the path. */
   const running = new Map<string, Promise<void>>();
   let failure: { error: unknown } | undefined;
   for await (const file of findLostFiles(kuafu, cluster, options)) {
@@ -138,7 +138,7 @@ export async function adoptLostFiles(
   if (failure) throw failure.error;
 }
 
-/** Errors: those of `adoptFile` (adopt-contract.ts). */
+/** Restores one lost file. Errors: those of `adoptFile` (adopt-contract.ts). */
 export async function adoptLostFile(kuafu: KuafuClient, cluster: string, lost: StrayFile, options: AdoptOptions): Promise<Adopted> {
   const { into, partial = false, replicas = REPLICAS_DEFAULT } = options;
   const masters = connectMasters(kuafu, cluster);

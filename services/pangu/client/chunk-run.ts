@@ -14,15 +14,15 @@ import type { ClientContext } from './context.ts';
  */
 const APPEND_TIMEOUT_MS = 30_000;
 const SEAL_TIMEOUT_MS = 10_000;
-/** Maximum number of chunks in a row that took no bytes. Each failure excludes a node for a while, so with more failures something else is wrong. */
+/** Maximum number of consecutive chunks that stored no bytes. Each failure excludes a node for a while, so more failures mean another problem. */
 const ATTEMPTS_MAX = 8;
 /** How often to retry if acknowledged bytes are only on servers that do not answer: enough for a restart. */
 const RESTART_TRIES = 15;
 const PAUSE_MS = 1_000;
 
-/** Errors of a server that still has its earlier bytes: its disk is full, or it is being drained and a master has sealed the chunk there. */
+/** Errors from a server that still has its earlier bytes: its disk is full, or it is being drained and a master has sealed the chunk there. */
 const STILL_THERE = ['NoSpace', 'Sealed'];
-/** Errors of a server that does not have the bytes and will not get them. */
+/** Errors from a server that does not have the bytes and will not get them. */
 const WITHOUT_THE_BYTES = ['NoChunk', 'BadRange', 'BadChecksum', 'DiskFailed'];
 
 export interface WritePiece extends Piece {
@@ -30,7 +30,7 @@ export interface WritePiece extends Piece {
   readonly finish: 'none' | 'sync' | 'seal';
 }
 
-/** What a run needs from the file that it writes. */
+/** What a `ChunkRun` needs from the writer of the file. */
 export interface RunOwner {
   readonly context: ClientContext;
   readonly file: string;
@@ -40,13 +40,13 @@ export interface RunOwner {
   readonly durable: boolean;
   /** Bytes are acknowledged only when at least this many servers have them. */
   readonly minReplicas: number;
-  /** Returns the same chunk with a new ticket. */
+  /** Returns the existing allocation of a chunk, with a new ticket. */
   again(index: number): Promise<Allocation>;
   /** Allocates another chunk that starts at `offset` of the file, not on nodes that reported that they are `full`. */
   allocate(offset: number, full: readonly string[]): Promise<Allocation>;
-  /** The piece is stored. Its buffer can be reused if `reusable`. */
+  /** Called when the piece is stored. Its buffer can be reused if `reusable`. */
   acknowledged(piece: WritePiece, reusable: boolean): void;
-  /** What the master must know about a chunk. `early`: it was ended before its range was complete. */
+  /** Records a chunk's state for the next commit to a master. `early`: the chunk was sealed before its range was complete. */
   wrote(chunk: WrittenChunk, early?: boolean): void;
   failed(error: unknown): void;
 }
@@ -239,7 +239,7 @@ export class ChunkRun {
 
   /** @returns the number of replicas that are sealed at `length` */
   async #sealSurvivors(attempt: Attempt, length: number, culprits: string[], error: unknown): Promise<number> {
-    // A node that does not answer is asked only if there is no other.
+    // Skip a node that did not answer, unless there is no other.
     const hopeless = (node: string): boolean =>
       culprits.includes(node) && !STILL_THERE.includes(causeOf(error) ?? '') && attempt.replicas.length > culprits.length;
     const asked = attempt.replicas.filter(({ node }) => !hopeless(node));
@@ -259,7 +259,7 @@ export class ChunkRun {
     return sealed.length;
   }
 
-  /** `mayCome`: a server did not answer, so it is unknown whether it has the bytes. */
+  /** `mayRecover`: a server did not answer, so it is unknown whether it has the bytes. */
   async #seal(attempt: Attempt, length: number, replicas: readonly Replica[]): Promise<{ sealed: string[]; mayCome: boolean }> {
     const { context, durable } = this.#owner;
     const { chunk } = attempt;

@@ -19,7 +19,7 @@ export interface SourceContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly failures: NodeFailures;
-  /** Servers that did not come back in time: nobody waits for them again. */
+  /** Servers that did not come back in time; later reads do not wait for them. */
   readonly absent: Set<string>;
   readonly signal: AbortSignal;
 }
@@ -30,9 +30,9 @@ type Call<T> = (
   options: CallOptions,
 ) => Promise<T>;
 
-/** Other requests have priority. */
+/** Backup reads yield to other requests. */
 const OPTIONS = { timeoutMs: 10_000, priority: 'low' } as const;
-/** Enough for a server to restart. */
+/** How long to retry while servers are down: enough for a restart. */
 const PATIENCE_MS = 10_000;
 const PAUSE_MS = 500;
 
@@ -44,7 +44,7 @@ export class ChunkSource {
   #replicas: Replica[] = [];
   #ticket: string | undefined;
   #stamp = 0;
-  /** According to the masters; undefined if the file was removed. */
+  /** The chunk's length according to the masters; undefined if the file was removed. */
   length: number | undefined;
   version = 0;
 
@@ -61,7 +61,7 @@ export class ChunkSource {
     return source;
   }
 
-  /** Errors: EIO. The server verifies each block, and it is verified again here. */
+  /** Reads a range. The server verifies each block, and it is verified again here. Errors: EIO. */
   async read(offset: number, length: number): Promise<Uint8Array> {
     try {
       return await this.ask(async (server, { node, chunk, ticket }, options) => {
@@ -79,7 +79,7 @@ export class ChunkSource {
     }
   }
 
-  /** Returns the first successful answer. Errors: EIO, with the last server's error as its cause. */
+  /** Tries the call on each replica in turn and returns the first successful answer. Errors: EIO, with the last server's error as its cause. */
   async ask<T>(call: Call<T>): Promise<T> {
     const { clock, signal, absent, failures } = this.#context;
     const giveUpAtMs = clock.monotonicMs() + PATIENCE_MS;
@@ -135,7 +135,7 @@ export class ChunkSource {
     if (this.#kind === 'random' && found.kind === undefined) await this.#findNewest();
   }
 
-  /** The tables do not have the version and stamp of a removed `random` file. Replicas with lower ones than others may have missed writes. */
+  /** The database has no version or stamp for a removed `random` file. Use the highest among the replicas, because the others may have missed writes. */
   async #findNewest(): Promise<void> {
     const versions = await Promise.all(this.#replicas.map((replica) => this.#versionAt(replica)));
     this.version = Math.max(0, ...versions.filter((version) => version !== undefined));

@@ -3,11 +3,11 @@ import type { ClientContext } from './context.ts';
 import { MASTER_TIMEOUT_MS } from './masters.ts';
 import { RandomFile } from './random-file.ts';
 
-/** A clone costs each server some syncs per chunk. The limit is for large files that are mostly holes. */
+/** Timeout per chunk, because a clone costs each server a few syncs per chunk. The maximum is for large files that are mostly holes. */
 const MS_PER_CHUNK = 20;
 const TIMEOUT_MS_MAX = 10 * 60_000;
 
-/** `from`: the path of a closed file, or the handle of a writer. See master/ops/random-clone.ts for the two steps. */
+/** Clones a `random` file. `from`: the path of a closed file, or a writer's handle. See master/ops/random-clone.ts for the two steps. */
 export async function clone(
   { masters }: ClientContext,
   from: string | PanguFile,

@@ -1,18 +1,16 @@
 import type { Clock } from '../../base/clock.ts';
 import { pause } from '../../base/pause.ts';
 
-/** Enough for a server to restart. */
+/** How long an under-replicated chunk stays open at first: enough for a server to restart. */
 const LACKING_MS = 5_000;
 const LACKING_MS_MAX = 3_600_000;
-/** The time until a server that is down counts as dead. */
+/** How long an idle chunk stays open: the time until a server that is down counts as dead. */
 const IDLE_MS = 600_000;
 
 /**
- * Decides when a writer seals its open chunk before it is full. Masters only copy sealed chunks, so an open chunk keeps the replicas that its
- * writer gave it.
- * A chunk with missing replicas is sealed soon: then the replicas can be created, and the next chunk may get all of its servers. If it does not,
- * as in a cluster of two nodes, each such chunk may stay open twice as long as the one before.
- * A chunk that is idle for a while is sealed too, so that later failures can be repaired.
+ * Decides when a writer seals its open chunk before it is full. Masters only re-replicate sealed chunks, so an under-replicated chunk is sealed soon:
+ * then its replicas can be created, and the next chunk may get all of its servers. If it does not, as in a cluster of two nodes, the delay doubles
+ * with each such chunk. A chunk that is idle for a while is sealed too, so that later failures can be repaired.
  */
 export class EarlyEnd {
   readonly #clock: Clock;
@@ -27,7 +25,7 @@ export class EarlyEnd {
     this.#end = end;
   }
 
-  /** Called when everything written is on disk in a chunk that is still open. */
+  /** Called after each sync that leaves the chunk open. `lacking`: the chunk is under-replicated. */
   synced(lacking: boolean): void {
     if (lacking && this.#lacking) return;
     if (!lacking) this.#patienceMs = LACKING_MS;
@@ -39,7 +37,7 @@ export class EarlyEnd {
     void this.#wait(this.#waiting.signal);
   }
 
-  /** Called when the chunk has ended. */
+  /** Called when the chunk is sealed or the writer has failed. */
   stop(): void {
     this.#lacking = false;
     this.#waiting?.abort();

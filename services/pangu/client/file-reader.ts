@@ -18,7 +18,7 @@ const PARALLEL_MAX = 4;
 /** How long a reader retries while servers of a chunk are down. A restart takes a few seconds. */
 const PATIENCE_MS_DEFAULT = 8_000;
 const PAUSE_MS = 250;
-/** Only larger reads are cancelled when another replica was faster. */
+/** Only hedged reads larger than this are cancelled when another replica answers first. */
 const CANCEL_BYTES_MIN = 64 * 1024;
 
 /** Errors that concern the replica and not its server: they are reported to a master. */
@@ -26,7 +26,7 @@ const BAD_REPLICA_CODES = ['BadChecksum', 'NoChunk', 'BadRange', 'DiskFailed'];
 
 type Present = Replica & { address: string };
 
-/** `bad`: the replica is damaged; `away`: its server is down and may come back. */
+/** `ticket`: the ticket was refused; `bad`: the replica is damaged; `away`: its server is down and may come back. */
 interface Failure {
   kind: 'ticket' | 'bad' | 'away';
   error: unknown;
@@ -74,7 +74,7 @@ export class FileReader implements PanguFile {
     return reader;
   }
 
-  /** Looks up the current length. While the file is being written, this usually needs no call to a master. */
+  /** Refreshes the file's length. While the file is being written, this usually needs no call to a master. */
   look(): Promise<void> {
     this.#looking ??= this.#look().finally(() => {
       this.#looking = undefined;
@@ -88,7 +88,7 @@ export class FileReader implements PanguFile {
     if (this.#chunks.at(-1)?.open) await this.#lookAtEnd();
   }
 
-  /** @returns whether a master knows more. Errors: EIO (for a log: no server that knows its length answers). */
+  /** Updates the length of the last, open chunk. @returns whether a master has newer data. Errors: EIO (no server that knows a log's length answers). */
   async #lookAtEnd(): Promise<boolean> {
     const { clock } = this.#context;
     const giveUpAtMs = clock.monotonicMs() + this.#patienceMs;
@@ -111,7 +111,7 @@ export class FileReader implements PanguFile {
     }
   }
 
-  /** A log has no open chunk while nobody writes to it. */
+  /** A log may grow even without an open chunk: it has none while it has no writer. */
   get #mayGrow(): boolean {
     return this.stat.state === 'open' || this.stat.kind === 'log';
   }
@@ -126,7 +126,7 @@ export class FileReader implements PanguFile {
     if (!Number.isSafeInteger(position) || position < 0) throw new PanguError('EINVAL', `position ${position}`);
     if (!Number.isSafeInteger(length) || length < 0) throw new PanguError('EINVAL', `length ${length}`);
     for (;;) {
-      // The caller wants more than the known length, so look for new bytes.
+      // The caller wants more than the known length, so check whether the file has grown.
       if (position + length > this.length && this.#mayGrow) await this.look();
       try {
         return await this.#read(position, length);
@@ -197,7 +197,7 @@ export class FileReader implements PanguFile {
     this.#closed = true;
   }
 
-  /** `part`: this range is a part of one that no replica has completely valid. */
+  /** `part`: this range is a half of a larger one that was damaged on every replica, so the damage is already reported. */
   async #readRange(first: LocatedChunk, offset: number, length: number, part = false): Promise<Buffer> {
     const { clock, failures, slow, random, node: own, hedges, local } = this.#context;
     const mine = await local.read(first, offset, length);
@@ -321,7 +321,7 @@ export class FileReader implements PanguFile {
   }
 }
 
-/** An open chunk was sealed at less than the length already seen, because one of its servers failed. Its writer sends the rest to the next chunk. */
+/** Thrown when an open chunk was sealed at less than the length already seen, because a server failed. The rest is in the writer's next chunk. */
 class ChunkCut extends Error {}
 
 function isPresent(replica: Replica): replica is Present {

@@ -14,14 +14,14 @@ import { patiently } from './patiently.ts';
 /** Maximum number of unacknowledged bytes: enough to keep a chain of three servers busy, and to start the next chunk while one is being synced. */
 const WINDOW_BYTES = 8 * TRANSFER_BYTES_MAX;
 const LET_GO_TIMEOUT_MS = 10_000;
-/** A killed server is back after this time. One that hangs is no longer registered by then. */
+/** How long a failed node is avoided. By then a killed server has restarted, and one that hangs has lost its registration. */
 const AVOID_MS = 3_000;
-/** Between the check that a file does not exist and its creation, others may create and remove it. */
+/** Attempts to open or create a file: between the two calls, another client may create and remove it. */
 const APPEND_TRIES = 5;
 
 /**
- * A file that is being written. Bytes are collected into pieces, which are sent by runs, one for each chunk-sized range of the file (see
- * chunk-run.ts). The master is told about chunks only at `sync` and `close`.
+ * A file that is being written. Bytes are collected into pieces, and one `ChunkRun` per chunk-sized range of the file sends them (chunk-run.ts).
+ * Chunks are reported to a master only at `sync` and `close`.
  */
 export class FileWriter implements PanguFile, RunOwner {
   readonly path: string;
@@ -55,9 +55,9 @@ export class FileWriter implements PanguFile, RunOwner {
   /** Chunks that were not reported to the master yet. */
   #unreported = new Map<string, WrittenChunk>();
   #stat: Promise<FileStat> | undefined;
-  /** The writer's lease (master/files/lease.ts). */
+  /** The epoch of the writer's lease (master/files/lease.ts). */
   readonly #epoch: number;
-  /** `a`: the file existed before. `w`: nobody else sees the file before it is closed. */
+  /** `a`: the file existed before. `w`: the file is invisible until it is closed. */
   readonly #mode: 'a' | 'w' | 'wx';
 
   private constructor(
@@ -207,7 +207,7 @@ export class FileWriter implements PanguFile, RunOwner {
     if (run && run === this.#run) this.#earlyEnd.synced(run.servers < replicas);
   }
 
-  /** Syncs in the background if the file is still open and the reason still applies. The next call reports errors. */
+  /** Syncs in the background if the file is still open and `isWanted` still holds. The next call reports errors. */
   #syncLater(isWanted: () => boolean, finish?: 'seal'): void {
     this.#inTurn(async () => {
       if (this.#state === 'open' && isWanted()) await this.#sync(finish);
@@ -217,7 +217,7 @@ export class FileWriter implements PanguFile, RunOwner {
   async #close(): Promise<FileStat> {
     if (this.#run) this.#dispatch('seal');
     await this.#settled();
-    await this.#nextAllocation?.catch(() => {}); // allocated ahead but not used: it must be complete before the master cleans up
+    await this.#nextAllocation?.catch(() => {}); // an unused pre-allocation must finish before the master cleans up
     const stat = await this.#commit(true);
     this.#state = 'closed';
     return { path: this.path, ...stat };
@@ -234,7 +234,7 @@ export class FileWriter implements PanguFile, RunOwner {
       const going = kept
         ? masters.release({ file: this.file, epoch: this.#epoch }, options)
         : masters.abandon({ file: this.file }, options);
-      await going.catch(() => {}); // a master closes it when this client has ended
+      await going.catch(() => {}); // if this fails, a master closes the file when this client's session ends
     }
     throw error;
   }
@@ -251,7 +251,7 @@ export class FileWriter implements PanguFile, RunOwner {
     }
   }
 
-  // Methods for runs.
+  // Implementation of `RunOwner`.
 
   async again(index: number): Promise<Allocation> {
     try {
@@ -276,7 +276,7 @@ export class FileWriter implements PanguFile, RunOwner {
       });
     const failedLately = context.failures.recent(context.clock.monotonicMs(), AVOID_MS);
     try {
-      // Nodes that failed recently are better than none.
+      // Fall back to nodes that failed recently if no others are left.
       if (full.length > 0)
         return await ask([...full, ...failedLately])
           .catch(() => ask(full))
@@ -321,8 +321,6 @@ export class FileWriter implements PanguFile, RunOwner {
     for (const run of this.#runs) run.stop();
     this.#wake();
   }
-
-  // Pieces.
 
   /** The size at which the current piece is full: up to the next megabyte of its run, or the run's end. */
   #pieceEnd(): number {
@@ -373,16 +371,13 @@ export class FileWriter implements PanguFile, RunOwner {
     if (this.#failure) throw this.#failure;
   }
 
-  /** `closing` accepts calls that were made before `close`. */
+  /** `also: 'closing'` admits calls that were queued before `close`. */
   #checkOpen(also?: 'closing'): void {
     if (this.#failure) throw this.#failure;
     if (this.#state !== 'open' && this.#state !== also) throw new PanguError('EBADF', `${this.path} is closed`);
   }
 
-  /**
-   * A file in mode `w` is invisible to others. If it is missing, masters have removed it because they considered its writer dead, so the error is
-   * ESTALE.
-   */
+  /** Translates ENOENT to ESTALE in mode `w`. Such a file is invisible, so only masters can have removed it, considering its writer dead. */
   #told(error: unknown): unknown {
     if (this.#mode !== 'w' || !hasCode(error, 'ENOENT') || error.details.file !== this.file) return error;
     return new PanguError('ESTALE', `${this.path}: the session of this writer expired, and its unfinished file was removed`, {
@@ -390,7 +385,7 @@ export class FileWriter implements PanguFile, RunOwner {
     });
   }
 
-  /** Calls take effect in the order in which they were made, even if the caller does not wait between them. */
+  /** Serialises calls in the order in which they were made, even if the caller does not await them. */
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     const run = this.#turn.then(work);
     this.#turn = run.catch(() => {});

@@ -9,13 +9,12 @@ export interface FsckOptions {
   path?: string;
   /** Chunk servers read all data of every replica, not only its header. @default false */
   verify?: boolean;
-  /** @default none */
   onProgress?: (report: FsckReport) => void;
 }
 
 export interface FsckReport {
   path: string;
-  /** No problem is an error: as far as was checked, all files can be read and have all replicas that are possible. */
+  /** True if there are at most warnings: as far as was checked, all files are readable and have as many replicas as possible. */
   clean: boolean;
   files: number;
   chunks: number;

@@ -6,11 +6,11 @@ import { TRASH_PATH } from '../core/trash.ts';
 
 export interface GlobEntry {
   path: string;
-  /** `link`: a link to a directory. Names and wildcards of a pattern follow it, but `**` does not, because links can go in circles. */
+  /** `link`: a link to a directory. Names and wildcards of a pattern follow it, but `**` does not, because links can form cycles. */
   type: 'file' | 'directory' | 'link';
 }
 
-/** Any tree of files. */
+/** A file tree that `glob` can search. */
 export interface GlobSource<Entry extends GlobEntry> {
   readonly cluster: string;
   stat(path: string): Promise<Entry>;
@@ -18,8 +18,8 @@ export interface GlobSource<Entry extends GlobEntry> {
 }
 
 /**
- * Reads only directories that can contain matches: goes directly to literal names, and into directories that match. The trash is only searched if
- * the pattern names it, because removing files there deletes them permanently.
+ * Finds the paths that match a pattern, reading only directories that can contain matches. The trash is only searched if the pattern names it,
+ * because removing files there deletes them permanently.
  */
 export async function glob<Entry extends GlobEntry>(
   source: GlobSource<Entry>,

@@ -7,7 +7,7 @@ const LOOK_MS = 5;
 /** The result of a read from one server. A failure has already been handled. */
 export type Tried<T, F> = { value: T } | { failure: F };
 
-/** A read that is this much late means that the server hangs. Then another one is asked, regardless of the cost of additional reads so far. */
+/** A read that is this late means that the server hangs. Another server is then asked even if the hedging budget is spent. */
 const STANDS_STILL_MS = 1_000;
 
 interface Waiting {
@@ -20,7 +20,7 @@ export interface HedgedRead<R, T, F> {
   replicas: readonly R[];
   bytes: number;
   ask(replica: R, signal: AbortSignal): Promise<Tried<T, F>>;
-  /** Called when reads from a replica were overtaken repeatedly. */
+  /** Called when a replica has repeatedly lost against hedged reads. */
   standsStill(replica: R): void;
 }
 

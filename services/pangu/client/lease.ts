@@ -28,14 +28,14 @@ export class WriterPresence {
     this.#log = log;
   }
 
-  /** The id of the writer; undefined: write without a lease. */
+  /** The writer's id, or undefined if it must write without a lease. */
   async writer(): Promise<string | undefined> {
     if (!this.#nuwa || this.#clock.monotonicMs() - this.#failedAtMs < RETRY_MS) return undefined;
     this.#presence ??= this.#stand(this.#nuwa);
     return (await this.#presence) && this.#id;
   }
 
-  /** Masters then recover files that are still open for writing. */
+  /** Gives up the lease. Masters then recover files that are still open for writing. */
   async leave(): Promise<void> {
     await this.#present?.unregister().catch(() => {});
   }

@@ -31,7 +31,7 @@ export class LocalChunk {
     this.#tailCrc = tailCrc;
   }
 
-  /** Errors: the file may not be read, or is not this chunk in sealed state. */
+  /** Fails if the file is not readable, is another chunk, or is not sealed. */
   static async open(path: string, chunk: string, dataOffset: number): Promise<LocalChunk> {
     const fd = await openFile(path, constants.O_RDONLY);
     try {

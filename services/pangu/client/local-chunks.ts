@@ -3,12 +3,12 @@ import type { LocatedChunk, Replica } from '../master-contract.ts';
 import type { ClientContext } from './context.ts';
 import { LocalChunk } from './local-chunk.ts';
 
-/** Getting the path and opening the file costs as much as a few reads, which is too much for a small chunk that is read once. */
+/** Smallest chunk that is read directly. Getting the path and opening the file costs a few reads, too much for a small chunk that is read once. */
 const CHUNK_BYTES_MIN = 512 * 1024;
 const OPEN_MAX = 64;
-/** A deleted chunk uses disk space as long as its file is open. */
+/** Idle files are closed after this time, because a deleted chunk uses disk space as long as its file is open. */
 const IDLE_MS = 10_000;
-/** If the files may not be read, because they belong to another user or machine, the server is not asked again for this long. */
+/** How long direct reads stay off after a file was not readable, because it belongs to another user or host. */
 const REFUSED_MS = 60_000;
 /** The server has the path in memory. If it does not answer quickly, read through the server instead. */
 const PATH_TIMEOUT_MS = 250;
@@ -21,7 +21,7 @@ interface Entry {
   usedAtMs: number;
 }
 
-/** Chunks that a client reads directly from its own node's disk. If that fails for any reason, it reads from the chunk server. */
+/** Short-circuit reads: a client reads chunks directly from its own node's disk. If that fails for any reason, it reads from the chunk server. */
 export class LocalChunks {
   readonly #needs: Needs;
   /** The open chunks, in order of last use. */
@@ -33,7 +33,7 @@ export class LocalChunks {
     this.#needs = needs;
   }
 
-  /** Returns undefined if a server must be asked. */
+  /** Returns undefined if the caller must read from a chunk server. */
   async read(chunk: LocatedChunk, offset: number, length: number): Promise<Buffer | undefined> {
     const replica = this.#ownReplica(chunk);
     if (!replica) return undefined;
