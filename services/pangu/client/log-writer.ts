@@ -21,9 +21,9 @@ interface Waiting {
 }
 
 /**
- * One writer of a log. Records that are appended during a call are sent together in the next one. So there is only one call at a time, and its
- * number is enough to determine whether its records are in the log after lost replies, server failures and changes of the chunk
- * (master/logs/log-places.ts).
+ * One writer of a log. Records that are appended during a call are batched into the next one. So there is only one call at a time, and its sequence
+ * number is enough to determine whether its records are in the log after lost replies, server failures and chunk changes
+ * (master/logs/log-locations.ts).
  */
 export class LogWriter implements PanguLog {
   readonly path: string;
@@ -70,11 +70,11 @@ export class LogWriter implements PanguLog {
     while (this.#waiting.length > 0) {
       await this.#add(this.#takeCall());
     }
-    // In the same tick in which the queue was found empty, so that the next record starts a new loop.
+    // Clear this in the same tick in which the queue was found empty, so that the next record starts a new loop.
     this.#working = undefined;
   }
 
-  /** If a quota has no space for all records together, appends the first ones that fit. @returns why the last ones were refused */
+  /** Appends a batch. If it exceeds a quota, appends the first records that fit. @returns the error for the records that were refused */
   async #add(call: readonly Waiting[]): Promise<unknown> {
     try {
       const bytes = call.length === 1 ? call[0]!.record : Buffer.concat(call.map(({ record }) => record));
@@ -193,7 +193,7 @@ export class LogWriter implements PanguLog {
   }
 }
 
-/** The error for an exceeded quota also says which records are in the earlier chunks. */
+/** The writer's mark from an EDQUOT error, which says whether its last call reached an earlier chunk. */
 function markIn(error: unknown): LogPlaced['mark'] {
   return error instanceof FeitianError ? (error.details.mark as LogPlaced['mark']) : undefined;
 }

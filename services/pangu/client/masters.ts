@@ -18,7 +18,7 @@ export function connectMasters(kuafu: KuafuClient, cluster: string): Masters {
     patient[name] = (request: never, options = {}) =>
       service[name](request, { timeoutMs: MASTER_TIMEOUT_MS, ...options }).catch((error: unknown) => {
         if (!hasCode(error, 'InvalidRequest')) throw error;
-        // Say which field is wrong and why, but not to which method it was sent.
+        // Keep which field is wrong and why, but drop the name of the RPC method.
         throw new PanguError('EINVAL', error.reason.replace(`${MASTER_SERVICE}.${name}: `, ''), { cause: error });
       });
   }

@@ -4,7 +4,7 @@ import type { ClientContext } from './context.ts';
 const TRIES = 6;
 const PAUSE_MS = 1_000;
 
-/** If no chunk server is available, waits some time for one to restart. */
+/** Retries a call to the masters on EIO (no chunk server is available), long enough for a server to restart. */
 export async function patiently<T>(
   context: ClientContext,
   ask: (attempt: number) => Promise<T>,

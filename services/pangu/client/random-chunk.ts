@@ -16,8 +16,8 @@ import type { ClientContext } from './context.ts';
  * replicas (master/random/random-replicas.ts), and all servers refuse late writes with the old version. Then the write is sent to the remaining
  * replicas.
  *
- * Each attempt has a higher stamp than all before it. A replica with a stamp has every write that was acknowledged up to that stamp, so requests
- * can name the stamp that they need (core/random-replicas.ts).
+ * Each attempt carries a stamp, a write counter that is higher than that of all earlier attempts. A replica has every write that was acknowledged up
+ * to its stamp, so a request can name the minimum stamp that it needs (core/random-replicas.ts).
  */
 export interface RandomOwner {
   readonly context: ClientContext;
@@ -30,11 +30,11 @@ export interface RandomOwner {
   epoch(): number;
   /** Returns the chunk with the current locations of its replicas; creates it if it does not exist. */
   allocate(index: number): Promise<RandomPlace>;
-  /** The replicas of a chunk have changed. */
+  /** Called when the replicas of a chunk have changed. */
   moved(index: number): void;
-  /** A server did not answer; other chunks may have replicas there. */
+  /** Called when a server did not answer; other chunks may have replicas there. */
   suspect(node: string): void;
-  /** No more writes are possible. */
+  /** Called when no more writes are possible. */
   failed(error: unknown): void;
 }
 
@@ -56,14 +56,14 @@ interface Accepted {
 const WRITE_TIMEOUT_MS = 5_000;
 const PROBE_TIMEOUT_MS = 2_000;
 const PAUSE_MS = 250;
-/** Each attempt follows a change of the replicas, of which there are at most sixteen, or a change by somebody else. */
+/** Each retry follows a change of the chunk: the loss of one of at most 16 replicas, or a change made by another process. */
 const TRIES_MAX = 40;
-/** A server that copies a shared chunk says so after a second. Many such copies at once may take this long. */
+/** A server answers `Copying` after a second while it copies a shared chunk. Many concurrent copies may take this many retries. */
 const COPYING_TRIES_MAX = 120;
-/** A writer begins this far above the recorded stamp, and so above those of writes that a failed writer had under way. */
+/** A new writer starts this far above the recorded stamp, and so above the stamps of writes that a failed writer had in flight. */
 const STAMP_GAP = 2 ** 20;
 const NO_BYTES = new Uint8Array();
-/** Errors of the replica itself: a retry would not help. */
+/** Errors that mean the replica itself is broken: a retry would not help. */
 const GUILTY_CODES = ['NoSpace', 'DiskFailed', 'BadChecksum', 'NoChunk'];
 
 export class RandomChunkWriter {
@@ -71,7 +71,7 @@ export class RandomChunkWriter {
   readonly #index: number;
   #place: RandomPlace | undefined;
   #mending: Promise<void> | undefined;
-  /** Failed replicas of the current version, and whether a retry is useless. */
+  /** Failed replicas of the current version, by node. `guilty`: the replica is broken, not just unreachable. */
   readonly #accused = new Map<string, { guilty: boolean }>();
   #ticketRefused = false;
   #running = 0;
@@ -80,7 +80,7 @@ export class RandomChunkWriter {
   #stamp = 0;
   #syncedStamp = 0;
   #chunk: string | undefined;
-  /** Nodes with writes that are not synced, with the boot id of their machine. */
+  /** Nodes with unsynced writes, with the boot id of their host. */
   readonly #unsynced = new Map<string, string>();
 
   constructor(owner: RandomOwner, index: number) {
@@ -106,12 +106,12 @@ export class RandomChunkWriter {
     return this.#unsynced.size > 0;
   }
 
-  /** A replica with a lower stamp lacks a write that was acknowledged to this writer. */
+  /** The stamp of the last acknowledged write. A replica with a lower stamp lacks an acknowledged write. */
   get stamp(): number {
     return this.#stamp;
   }
 
-  /** What a master may require of the replicas, also after a power failure; undefined if nothing was written. */
+  /** The stamp that a master may require of the replicas even after a power failure; undefined if nothing was written. */
   get synced(): { chunk: string; stamp: number } | undefined {
     return this.#chunk === undefined ? undefined : { chunk: this.#chunk, stamp: this.#syncedStamp };
   }
@@ -128,7 +128,7 @@ export class RandomChunkWriter {
     await this.#change(true, (server, named) => server.randomCut({ ...named, length, durable: true }, { timeoutMs: this.#timeoutMs }));
   }
 
-  /** Syncs all acknowledged writes on all replicas. A machine that was rebooted since has lost them, so its replica is dropped. */
+  /** Syncs all acknowledged writes on all replicas. A host that has rebooted since has lost them, so its replica is dropped. */
   async sync(): Promise<void> {
     const stamp = this.#stamp;
     await this.#onAll(async (server, { stamp: _, ...named }) => {
@@ -151,8 +151,8 @@ export class RandomChunkWriter {
   }
 
   /**
-   * A node did not answer for another chunk. The next write asks a master for its address again, and so does not wait for a server that is known to
-   * be down. The replica is dropped only then, since it has missed nothing before.
+   * Called when a node did not answer for another chunk. The next write gets the addresses from a master again, and so does not wait for a server
+   * that is known to be down. The replica is dropped only then, since it has missed nothing before.
    */
   suspect(node: string): void {
     if (this.#running === 0 && !this.#mending && this.#place?.replicas.some((each) => each.node === node)) this.#place = undefined;
@@ -162,9 +162,9 @@ export class RandomChunkWriter {
   async #change(durable: boolean, send: Send): Promise<void> {
     let accepted = await this.#onAll(send);
     const stampsBefore = accepted.replies.flatMap(({ stampBefore }) => stampBefore ?? []);
-    // A snapshot from before the chunk's first stamp can only be told by its version.
+    // A disk snapshot from before the chunk's first stamp can only be detected by its version, so raise the version.
     if (stampsBefore.includes(0) && this.#place === accepted.place) await this.#startMending(accepted.place, undefined);
-    // A later write has overtaken this one. Its stamp would not show that a replica has this one too.
+    // A later write has overtaken this one, so the stamp does not prove that a replica has both. Send an empty write with a new stamp.
     if (stampsBefore.some((before) => before >= accepted.stamp)) {
       this.#sentStamp = Math.max(this.#sentStamp, ...stampsBefore);
       const empty = { offset: 0, crc: crc(NO_BYTES), durable };
@@ -251,7 +251,7 @@ export class RandomChunkWriter {
       const giveUpAtMs = context.clock.monotonicMs() + patienceMs;
       let now = place;
       let survivors = place.replicas.map(({ node }) => node).filter((node) => !this.#accused.has(node));
-      // Several that are silent at once suggest an outage. Those that answered just before it may be in it too, so ask all again.
+      // Several unresponsive servers suggest an outage that may also affect those that just answered, so probe all of them again.
       if ([...this.#accused.values()].filter(({ guilty }) => !guilty).length > 1) survivors = [];
       for (;;) {
         if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(now, survivors))) throw this.#lost(error);
@@ -275,7 +275,7 @@ export class RandomChunkWriter {
     }
   }
 
-  /** A server that is back at another address keeps its replica. The master checks that it is complete. */
+  /** Clears the failure of a server that is back at another address, so that it keeps its replica. The master checks that it is complete. */
   async #pardonRestarted(place: RandomPlace): Promise<void> {
     const silent = place.replicas.filter(({ node }) => this.#accused.get(node)?.guilty === false);
     if (silent.length === 0) return;
@@ -285,9 +285,8 @@ export class RandomChunkWriter {
   }
 
   /**
-   * If too few replicas are left, waits for those that only did not answer. They have everything that was acknowledged, because nothing was
-   * acknowledged without them. Once enough are back, the rest get a little longer.
-   * Adds to `survivors`; returns false if there are still too few.
+   * If too few replicas are left, waits for those that were only unreachable. They have everything that was acknowledged, because nothing was
+   * acknowledged without them. Once enough are back, the rest get a little longer. Adds to `survivors`; returns false if there are still too few.
    */
   async #awaitOthers(place: RandomPlace, survivors: string[]): Promise<boolean> {
     const { context, minReplicas, patienceMs } = this.#owner;
@@ -309,7 +308,7 @@ export class RandomChunkWriter {
       if ((isEnough && !now.replicas.some(isAwaited)) || context.clock.monotonicMs() >= giveUpAtMs) return isEnough;
       await context.clock.sleep(PAUSE_MS);
       if (now.version === place.version) continue;
-      // Somebody else changed the chunk. The master returns the current state, whichever survivors are named.
+      // Another process changed the chunk. The master then returns the current state, whichever survivors are named.
       if (survivors.length === 0) survivors.push(...now.replicas.map(({ node }) => node));
       return true;
     }

@@ -16,16 +16,16 @@ type Options = WriteOptions & ReadOptions;
 const PATIENCE_MS_DEFAULT = 8_000;
 /** Maximum number of parallel requests of one write. */
 const PARALLEL_MAX = 8;
-/** Interval at which a master is told of a new size and new stamps; then readers see the size. `sync`, `flush` and `close` report them at once. */
+/** Interval at which a new size and new stamps are reported to a master; then readers see the size. `sync`, `flush` and `close` report at once. */
 const TELL_MS = 500;
 const ALLOCATE_TRIES = 6;
 const ALLOCATE_PAUSE_MS = 1_000;
 const END = Number.POSITIVE_INFINITY;
 
 /**
- * A `random` file that is open for writing. Writes to the same bytes are applied in the order of the calls, others in parallel
- * (random-ranges.ts). Each chunk manages its own replicas (random-chunk.ts). The writer knows the size and reports it to a master at intervals.
- * If this process fails before, the size is determined from the chunk servers, which know the end of the last written byte.
+ * A `random` file that is open for writing. Writes to the same bytes are applied in the order of the calls, others in parallel (range-locks.ts). Each
+ * chunk manages its own replicas (random-chunk.ts). The writer knows the size and reports it to a master at intervals. If this process fails before,
+ * the size is determined from the chunk servers, which know the end of the last written byte.
  */
 export class RandomFile implements PanguFile, RandomOwner {
   readonly context: ClientContext;
@@ -50,13 +50,13 @@ export class RandomFile implements PanguFile, RandomOwner {
   #lengthMax: number;
   #makingRoom: Promise<unknown> = Promise.resolve();
   #telling: Promise<unknown> = Promise.resolve();
-  /** Chunks with a stamp that no master knows yet. */
+  /** Chunks whose latest stamp is not reported to a master yet. */
   readonly #untold = new Set<RandomChunkWriter>();
   #tellTimer: NodeJS.Timeout | undefined;
   readonly #mending: RandomMending;
   #state: 'open' | 'closing' | 'closed' = 'open';
   #failure: unknown;
-  /** A write failed. */
+  /** A write failed, so the replicas may differ. */
   #torn = false;
   #closing: Promise<FileStat> | undefined;
 
@@ -174,7 +174,7 @@ export class RandomFile implements PanguFile, RandomOwner {
       this.#reader.forget();
       if (!cutting) return;
       const index = Math.floor(length / this.#chunkBytes);
-      // A shared chunk needs space to be cut. If the file grew without the cut, the old bytes would be read again.
+      // Truncating a shared chunk needs disk space, and no error is harmless here: if the file grew again, the old bytes would reappear.
       await this.#whole(() => this.#chunk(index).cut(length % this.#chunkBytes), []);
       this.#stamped(this.#chunk(index));
       await this.#tell(false);
@@ -221,7 +221,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     await this.#tell(false);
   }
 
-  /** Runs `work` after all earlier operations are synced, and before later ones start. It gets the most chunks that the file can have. */
+  /** Runs `work` after all earlier operations are synced, and before later ones start. `work` gets an upper bound on the number of chunks. */
   async whilePaused<T>(work: (chunks: number) => Promise<T>): Promise<T> {
     this.#checkOpen();
     return this.#ranges.hold(0, END, async () => {
@@ -242,7 +242,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     return this.#closing;
   }
 
-  /** A file that existed before is kept, with what was written. */
+  /** Removes a new file. A file that existed before is closed and keeps what was written. */
   async abort(): Promise<void> {
     if (this.#state !== 'open') return;
     if (!this.#isNew) {
@@ -264,7 +264,7 @@ export class RandomFile implements PanguFile, RandomOwner {
       if (this.#failure) throw this.#failure;
       await this.#syncChunks();
       const stat = await this.#tell(true).catch(async (error) => {
-        // A new file that nobody has seen yet, and that would exceed a quota at its target path.
+        // Remove a new file that is not visible yet and would exceed a quota at its target path.
         if (this.#isNew && hasCode(error, 'EDQUOT')) await this.context.masters.abandon({ file: this.file }).catch(() => {});
         throw error;
       });
@@ -273,15 +273,15 @@ export class RandomFile implements PanguFile, RandomOwner {
     });
   }
 
-  /** Leaves the file to a recovery. It gets the last stamps first, so that it cannot take a stale replica for a complete one. */
+  /** Hands the file to the masters for recovery. Reports the last stamps first, so that recovery cannot mistake a stale replica for a complete one. */
   async #release(): Promise<void> {
     const held = { file: this.file, epoch: this.#epoch };
     const stamps = [...this.#untold].flatMap(({ synced }) => synced ?? []);
-    if (stamps.length > 0) await this.context.masters.randomCommit({ ...held, size: 0, close: false, stamps }).catch(() => {}); // `release` reports it
+    if (stamps.length > 0) await this.context.masters.randomCommit({ ...held, size: 0, close: false, stamps }).catch(() => {}); // `release` reports the error
     await this.context.masters.release(held);
   }
 
-  // Methods for chunks.
+  // Implementation of `RandomOwner`.
 
   epoch(): number {
     return this.#epoch;
@@ -291,7 +291,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     return this.#allocate(index);
   }
 
-  /** Runs one request after the other, because the result of the first is often enough for the next. Errors: EDQUOT, and those of `allocate`. */
+  /** Raises `#lengthMax` to at least `end`, one request at a time: the first often covers the next. Errors: EDQUOT, and those of `allocate`. */
   #makeRoom(end: number): Promise<void> {
     const made = this.#makingRoom.then(async () => {
       if (end <= this.#lengthMax) return;
@@ -336,8 +336,8 @@ export class RandomFile implements PanguFile, RandomOwner {
   }
 
   /**
-   * A failed write may be on some replicas. Readers must not see it appear and disappear, so no more writes are accepted, and the file is closed
-   * as after a failed writer, which makes its replicas equal. A write that no replica has accepted does no harm.
+   * Runs a write and fails the file if the write fails. It may have reached some replicas, and readers must not see it appear and disappear. So no
+   * more writes are accepted, and closing triggers recovery, which makes the replicas equal. `harmless`: errors with which no replica accepted it.
    */
   async #whole(write: () => Promise<unknown>, harmless: readonly string[] = ['ENOSPC', 'EDQUOT']): Promise<void> {
     try {
@@ -385,7 +385,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     }, TELL_MS).unref();
   }
 
-  /** `grownTo`: the new size that the file should get if a quota permits it. */
+  /** Reports the size and stamps to a master. `grownTo`: the new size that the file should get if a quota permits it. */
   #tell(close: boolean, grownTo?: number): Promise<Omit<FileStat, 'path'>> {
     return this.#inTurn(async () => {
       const size = grownTo ?? this.#size;
@@ -402,7 +402,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     });
   }
 
-  /** Reports sizes to a master one after the other, each with the epoch that the previous call returned. */
+  /** Serialises calls to a master, so that each uses the epoch that the previous one returned. */
   #inTurn<T>(tell: () => Promise<T>): Promise<T> {
     const told = this.#telling.then(async () => {
       if (this.#failure) throw this.#failure;
@@ -427,7 +427,7 @@ export class RandomFile implements PanguFile, RandomOwner {
   }
 }
 
-/** Waits for all: no request may outlive the range that is locked for it. */
+/** Waits for all promises before it throws the first error: no request may outlive its range lock. */
 async function allOrFirstError(work: Promise<void>[]): Promise<void> {
   for (const result of await Promise.allSettled(work)) if (result.status === 'rejected') throw result.reason;
 }

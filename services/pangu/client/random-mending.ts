@@ -2,7 +2,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { ClientContext } from './context.ts';
 import type { RandomChunkWriter } from './random-chunk.ts';
 
-/** Interval between checks for chunks with too few replicas, and the shorter one while there are some. */
+/** Interval between checks for under-replicated chunks, and the shorter interval while there are some. */
 const LOOK_MS = 5_000;
 const MEND_MS = 2_000;
 /** Enough to copy a chunk of 1 GiB between busy disks. */
@@ -13,13 +13,13 @@ interface MendedFile {
   readonly file: string;
   epoch(): number;
   chunk(index: number): RandomChunkWriter;
-  /** Runs `work` while nobody writes to the chunk. */
+  /** Runs `work` with writes to the chunk blocked. */
   hold<T>(index: number, work: () => Promise<T>): Promise<T>;
 }
 
 /**
- * Creates missing replicas for chunks of a `random` file that is open for writing, including chunks that this writer has not used. Nobody else
- * does this while the file is open.
+ * Creates missing replicas for chunks of a `random` file that is open for writing, including chunks that this writer has not used. Masters do not
+ * repair such a file on their own while it is open.
  */
 export class RandomMending {
   readonly #owner: MendedFile;
@@ -66,7 +66,7 @@ export class RandomMending {
     return indexes.length > 0;
   }
 
-  /** Writes to the chunk are blocked only while the last changes are copied. */
+  /** Adds one replica. Writes to the chunk are blocked only while the last changes are copied. */
   async #mend(index: number): Promise<void> {
     const { context, file, epoch } = this.#owner;
     // Lock the range so that the file is not truncated meanwhile: a request with the old epoch would fail as if the lease were lost.

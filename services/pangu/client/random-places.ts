@@ -7,7 +7,7 @@ export interface Located {
   untilMs: number;
 }
 
-/** A request to a master, under way or answered. */
+/** A request to a master, in flight or answered. */
 interface Lookup {
   /** Counts the requests in the order in which they began. */
   serial: number;
@@ -18,9 +18,9 @@ interface Lookup {
 /**
  * Caches the locations of the chunks of one `random` file, and shares requests to the masters among parallel reads.
  *
- *   1. A location is valid for `RANDOM_PLACE_MS`, counted from before its request (master/random/random-replicas.ts). In this time every caller
+ *   1. A location is valid for `RANDOM_LOCATION_MS`, counted from before its request (master/random/random-replicas.ts). In this time every caller
  *      may use it, whoever began the request.
- *   2. A missing chunk may be created at any moment. So a caller takes a chunk as missing only if a request that began after its call says so.
+ *   2. A missing chunk may be created at any time. So a caller takes a chunk as missing only if a request that began after its call says so.
  *   3. Callers use the answer to a request, not the state of the cache afterwards. So `forget` cannot make a chunk look missing.
  */
 export class RandomPlaces {
@@ -35,7 +35,7 @@ export class RandomPlaces {
     this.#locate = locate;
   }
 
-  /** Returns the chunks that exist. Each `untilMs` is later than the start of this call, but may be over if a master was slow. */
+  /** Returns the chunks that exist. Each `untilMs` is later than the start of this call, but may have passed if a master was slow. */
   async find(indexes: readonly number[]): Promise<Map<number, Located>> {
     const found = new Map<number, Located>();
     const serialBefore = this.#serial;
@@ -61,7 +61,7 @@ export class RandomPlaces {
     else this.#lookups.delete(index);
   }
 
-  /** Returns a request for each index. Begins one for those that have none, or an expired one. */
+  /** Returns the request that covers each index. Starts a new request for indexes that have none, or an expired one. */
   #lookUp(indexes: number[]): [number, Lookup][] {
     const nowMs = this.#clock.monotonicMs();
     const unknown = indexes.filter((index) => (this.#lookups.get(index)?.untilMs ?? nowMs) <= nowMs);

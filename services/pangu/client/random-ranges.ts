@@ -25,7 +25,7 @@ export class HeldRanges {
     }
   }
 
-  /** Returns undefined if no operation is running there. */
+  /** Waits for the running operations that overlap the range; returns undefined if there are none. */
   settled(from: number, to: number): Promise<unknown> | undefined {
     const before = [...this.#held].filter((other) => other.from < to && from < other.to);
     return before.length > 0 ? Promise.all(before.map(({ done }) => done)) : undefined;

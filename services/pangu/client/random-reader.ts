@@ -21,13 +21,13 @@ const PAUSE_MS = 250;
 const BAD_REPLICA_CODES = ['BadChecksum', 'DiskFailed'];
 
 /**
- * Reads a `random` file. The locations of its chunks are cached for a short time (random-places.ts). Bytes from a replica are accepted only if a
+ * Reads a `random` file. The locations of its chunks are cached for a short time (random-locations.ts). Bytes from a replica are accepted only if a
  * location that names this replica is valid when they arrive. So a replica that missed a write is never read (master/random/random-replicas.ts).
  *
- * A replica refuses if it lacks the stamp that the master or this process knows, so one on an older disk is never read either.
+ * A replica refuses a read if its stamp (write counter) is below the one that the master or this process knows, so a rolled-back disk is never read.
  *
- * While the file is open for writing, all readers of a chunk use the same replica as long as it answers. A write in progress reaches the replicas
- * at different times, so otherwise readers could see it appear and disappear.
+ * While the file is open for writing, all readers of a chunk use the same replica as long as it answers. A write in progress reaches the replicas at
+ * different times, so otherwise readers could see it appear and disappear.
  */
 export class RandomReader implements PanguFile {
   readonly path: string;
@@ -40,7 +40,7 @@ export class RandomReader implements PanguFile {
   readonly #stampOf: ((index: number) => number) | undefined;
   /** Locations for which a replica was reported as outdated, so that not every read reports it. */
   readonly #reported = new WeakSet<RandomPlace>();
-  /** The number of requests to a master, and the one that `#size` and `#open` come from. */
+  /** Serial numbers of the last request to a master, and of the request that `#size` and `#open` come from. */
   #asked = 0;
   #answered = 0;
   #size: number;
@@ -67,12 +67,11 @@ export class RandomReader implements PanguFile {
     this.#open = stat.state === 'open';
   }
 
-  /** The known length. */
   get length(): number {
     return this.#size;
   }
 
-  /** Looks up the current length. */
+  /** Gets the current length from a master. */
   async look(): Promise<void> {
     await this.#locate([]);
   }
@@ -80,7 +79,7 @@ export class RandomReader implements PanguFile {
   async read(position: number, length: number): Promise<Buffer> {
     if (this.#closed) throw new PanguError('EBADF', `${this.path} is closed`);
     checkRange(position, length);
-    // The caller wants more than the known length, so look for new bytes.
+    // The caller wants more than the known length, so check whether the file has grown.
     if (position + length > this.#size) await this.look();
     return this.readUpTo(position, length, this.#size);
   }

@@ -36,8 +36,8 @@ export interface SaveChunksOptions {
 }
 
 /**
- * `copied`: written now. `there`: the store already had it. `failed`: no server could return it; see `reason`.
- * `settled` false: a `random` file that was being written all the time. Each block is consistent, but they may be from different moments.
+ * `copied`: written now. `there`: the store already had it. `failed`: no server could return it; see `reason`. `settled` is false for a chunk of a
+ * `random` file that kept changing: each block is consistent, but the blocks may be from different points in time.
  */
 export type SavedOutcome =
   | { outcome: 'copied'; stored: StoredChunk; settled: boolean }
@@ -101,7 +101,7 @@ class ChunkSaver {
     }
   }
 
-  /** A chunk of an `append` or `log` file. */
+  /** Saves a chunk of an `append` or `log` file. */
   async #saveAppended({ chunk, kind, state, length: promised, capacityBytes }: ChunkToSave): Promise<SavedOutcome> {
     const grows = kind === 'log' && state === 'open';
     let source = grows ? await ChunkSource.find(this.#source, chunk, kind) : undefined;
@@ -123,7 +123,7 @@ class ChunkSaver {
       const length = Math.min(body.end, lengthMax);
       const digest = createHash('sha256').update(tableBytes(sums)).digest('hex').slice(0, 16);
       const settles = attempt < CHANGES_MAX;
-      // If the blocks are from different moments, use a unique name that no later backup looks for.
+      // If the blocks may be from different points in time, use a unique name that no later backup reuses.
       const object = objectName({ chunk, length }, settles ? digest : newId());
       const there = settles ? await findChunkObject(this.#store, object, length) : undefined;
       if (there) return { outcome: 'there', stored: there };

@@ -5,12 +5,12 @@ interface Source {
   name: string;
 }
 
-/** Masters of older versions know only the long list, which is too large for a request with about 80,000 files. */
+/** Longer lists use the compact form. Older masters know only the plain list, which exceeds the request size limit at about 80,000 files. */
 const LONG_LIST_MAX = 20_000;
-/** Many times what it takes on an idle machine. */
+/** Extra timeout per published file: many times what it takes on an idle host. */
 export const PUBLISH_MS_PER_FILE = 2;
 
-/** The files to publish, as they are sent. A long list names their directory only once, if they are all in the same one. */
+/** Encodes the files for a `publish` request. A long list names their directory only once, if they are all in the same one. */
 export function shortened(files: Source[]): Source[] | ManyFiles {
   const directory = files[0]?.from.replace(/[^/]+$/, '');
   if (

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-/** Entries have some hundred bytes each. */
+/** Maximum number of entries in memory; each has a few hundred bytes. */
 const ENTRIES_MAX = 20_000;
 
 interface Entry<T> {
@@ -12,8 +12,8 @@ interface Entry<T> {
 }
 
 /**
- * Sorts any number of entries with little memory: larger amounts are sorted in parts, which are written to files and merged when they are read.
- * The files are deleted right after they are opened, so nothing remains if this process fails.
+ * External merge sort: entries that exceed the memory limit are spilled to files as sorted runs, which are merged on reading. The files are deleted
+ * right after they are opened, so nothing remains if this process fails.
  */
 export class SortedRuns<T> {
   readonly #entriesMax: number;
@@ -24,7 +24,7 @@ export class SortedRuns<T> {
     this.#entriesMax = entriesMax;
   }
 
-  /** `value`: must be JSON. */
+  /** `value` must be serialisable as JSON. */
   async add(key: string, value: T): Promise<void> {
     this.#entries.push({ key, value });
     if (this.#entries.length >= this.#entriesMax) await this.#spill();
@@ -73,7 +73,7 @@ function sorted<T>(entries: Entry<T>[]): Entry<T>[] {
   return entries.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
 }
 
-/** JSON does not escape these two characters, but they also end a line. */
+/** JSON does not escape U+2028 and U+2029, but they also end a line. */
 function lineOf(entry: unknown): string {
   return JSON.stringify(entry).replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029');
 }

@@ -18,7 +18,7 @@ export function createReadStream(open: () => Promise<OpenedReader>, range: Strea
   const signal = range.signal ? AbortSignal.any([range.signal, destroyed.signal]) : destroyed.signal;
   async function* pieces(): AsyncGenerator<Buffer> {
     if (!Number.isSafeInteger(start) || start < 0 || !Number.isSafeInteger(end) || end < start - 1)
-      throw new PanguError('EINVAL', `no range: ${start} to ${end}`);
+      throw new PanguError('EINVAL', `invalid range: ${start} to ${end}`);
     const file = await open();
     let stop = Math.min(end + 1, file.length);
     const ahead: Ahead[] = [];

@@ -7,8 +7,8 @@ import type { ClientContext } from './context.ts';
 const STATE_TIMEOUT_MS = 2_000;
 
 /**
- * `changed`: the master knows more about the file than `chunk` has. `unsure`: the primary of a log does not say how much is acknowledged, so a
- * master must find out.
+ * `changed`: the master has newer data on the file than `chunk`. `unsure`: a log's primary did not report the acknowledged length, so a master must
+ * determine it.
  */
 export interface VisibleLength {
   length: number;
@@ -17,11 +17,10 @@ export interface VisibleLength {
 }
 
 /**
- * Returns how much of an open chunk readers may see: what every replica that answers has, because this stays valid however the writer ends
- * (core/recovery.ts). A replica with less than a master was told has been dropped by the writer. One that was restarted may have lost bytes that
- * were not synced.
- * For a log, the primary knows what is acknowledged, unless it was restarted or is down. Masters are told of the first records of a chunk before
- * they are acknowledged.
+ * Returns how much of an open chunk readers may see: the shortest length among the replicas that answer, because this stays valid however the writer
+ * ends (core/recovery.ts). A replica with less than the length reported to a master has been dropped by the writer. A restarted one may have lost
+ * unsynced bytes. For a log, the primary knows what is acknowledged, unless it was restarted or is down. The first records of a chunk are reported to
+ * a master before they are acknowledged.
  */
 export async function visibleLength(context: ClientContext, chunk: LocatedChunk): Promise<VisibleLength> {
   const { replicas, primary } = chunk;
@@ -53,7 +52,7 @@ interface State {
   certain?: boolean | undefined;
 }
 
-/** Returns the answers that arrive. `changed`: the location of the chunk or the ticket is outdated. */
+/** Asks the replicas for the chunk's state and returns the answers that arrive. `changed`: the chunk's location or the ticket is outdated. */
 async function ask({ chunkServerAt }: ClientContext, chunk: LocatedChunk, replicas: readonly Replica[]): Promise<(State | 'changed')[]> {
   const answers = await Promise.all(
     replicas.map(async ({ node, address }): Promise<(State | 'changed')[]> => {
