@@ -38,10 +38,7 @@ export const originSchema = z
   })
   .optional();
 
-/**
- * A replica and the current address of its chunk server; no address: the server is down. `distance`: from the node that the caller gave as its
- * own.
- */
+/** A replica and its chunk server's current address, absent if the server is down. `distance`: from the node that the caller gave as its own. */
 export const replicaSchema = z.object({ node: nodeSchema, address: z.string().optional(), distance: z.enum(DISTANCES).optional() });
 
 export const statSchema = z.object({

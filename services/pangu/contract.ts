@@ -45,7 +45,7 @@ export type { FileKind } from './core/states.ts';
 
 export interface FileStat {
   path: string;
-  /** Of this file, also after a rename. Another file at the same path has another one. Absent while masters have an earlier version. */
+  /** The file's id, which survives a rename. A new file at the same path has a new id. Absent while masters run an earlier version. */
   id?: string | undefined;
   type: 'file' | 'directory';
   /** Bytes in sealed chunks; 0 for a directory. */
@@ -96,7 +96,7 @@ export interface NodeSpace {
   freeBytes: number;
   /** The size of the disks that accept chunks. */
   totalBytes: number;
-  /** The machine on which the node runs; the node's own name if not configured. */
+  /** The host on which the node runs; the node's own name if not configured. */
   machine: string;
   disks: DiskSpace[];
   /** Total size of the replicas on this node. */
@@ -130,7 +130,7 @@ export interface WriteOptions {
    */
   minReplicas?: number;
   /**
-   * For a `random` file: writes fail with EIO instead of continuing on one chunk server while two or more others are away and do not count as dead.
+   * For a `random` file: writes fail with EIO instead of continuing on one chunk server while two or more others are down but not yet declared dead.
    * @default false
    */
   quorum?: boolean;
@@ -143,7 +143,7 @@ export interface WriteOptions {
 export interface ReadOptions {
   /** How long a read waits for servers that are down before it fails with EIO. A restart takes a few seconds. @default 8_000 */
   patienceMs?: number;
-  /** Opens only this file (`FileStat.id`). Errors: ENOENT, if the path has another one by now. */
+  /** Opens the path only if it still names this file (`FileStat.id`). Errors: ENOENT. */
   id?: string;
 }
 
@@ -271,7 +271,6 @@ export interface PanguClient {
    * exists. Moves to the trash, as `unlink` does.
    */
   rm(path: string, options?: { recursive?: boolean; force?: boolean; skipTrash?: boolean }): Promise<void>;
-  /** Errors: ENOENT. */
   chown(path: string, owner: string): Promise<void>;
   utimes(path: string, times: { modifiedAtMs: number }): Promise<void>;
   /**
@@ -288,10 +287,10 @@ export interface PanguClient {
   /** Errors: ENODATA. */
   removeAttribute(path: string, name: string): Promise<void>;
   /**
-   * Limits the files and bytes in a directory; `null`: remove the limit. What would exceed it fails with EDQUOT: `append` of a log, `pwrite` and
-   * `truncate` of a `random` file, and for other files `write`, `sync` or `close`, which report the failure of earlier writes.
-   * A file that is written in mode `w` counts from the moment it appears, so its `close` can fail too; the old file then stays. A `random` file
-   * that was open before the quota was set may grow for another half second; acknowledged bytes stay.
+   * Limits the files and bytes in a directory; `null` removes the limit. Operations that would exceed it fail with EDQUOT: `append` of a log,
+   * `pwrite` and `truncate` of a `random` file, and for other files `write`, `sync` or `close`, which report the failure of earlier writes. A file
+   * that is written in mode `w` counts once it becomes visible, so its `close` can fail too; the old file then stays. A `random` file that was open
+   * before the quota was set may grow for another half second; acknowledged bytes stay.
    */
   setQuota(directory: string, quota: { files?: number; bytes?: number } | null): Promise<void>;
   /** The quotas that apply to a path, its own first. */

@@ -2,13 +2,13 @@ import { formatPath, NAME_BYTES_MAX, PATH_BYTES_MAX, parsePath } from './path.ts
 import type { FileKind } from './states.ts';
 
 /**
- * Reconstructs files from chunk files that are in no row, when the tables are lost or older than the disks. Each chunk file says to which file it
- * belongs (core/chunk-origin.ts), its offset there, and its length.
+ * Reconstructs files from chunk files that have no row in the database, when the database is lost or older than the disks. Each chunk file records
+ * the file it belongs to (core/chunk-origin.ts), its offset there, and its length.
  *
- * A writer never sends different bytes for the same offset of a file. So if replicas of a chunk have different lengths, the shorter one is a
- * prefix of the longer one, and a chunk can be cut at any point. A broken chain leaves a chunk at the same offset as its replacement: the sealed
- * one is used, otherwise the longest. A chunk ends where the next one begins. A range without a chunk is a gap. The original size of the file is
- * unknown, so it ends with the last chunk found.
+ * A writer never sends different bytes for the same offset of a file. So if replicas of a chunk have different lengths, the shorter one is a prefix
+ * of the longer one, and a chunk can be cut at any point. A broken chain leaves a chunk at the same offset as its replacement: the sealed one is
+ * used, otherwise the longest. A chunk ends where the next one begins. A range without a chunk is a gap. The original size of the file is unknown, so
+ * it ends with the last chunk found.
  */
 export interface StrayReplica {
   readonly node: string;
@@ -40,7 +40,7 @@ export interface StrayChunk {
 }
 
 export interface StrayFile {
-  /** Absent: its only chunk has no origin. */
+  /** The file's id; absent for a single chunk without an origin. */
   readonly file?: string | undefined;
   readonly path?: string | undefined;
   readonly isPathCut?: boolean | undefined;
@@ -53,7 +53,7 @@ export interface StrayFile {
   readonly madeAtMs: number;
   readonly changedAtMs: number;
   readonly nodes: readonly string[];
-  /** The day since which parts of it have been in quarantine, if any are. */
+  /** The earliest day on which one of its chunks was quarantined, if any was. */
   readonly quarantinedOn?: string | undefined;
 }
 
@@ -144,7 +144,7 @@ export function endOf(chunks: readonly Gap[]): number {
   return last ? last.offset + last.length : 0;
 }
 
-/** Paths at which a file can be restored, in the order to try: a path may exist already, or need a directory where there is a file. */
+/** Candidate paths for a restored file, in the order to try them: a path may exist already, or need a directory where there is a file. */
 export function recoveredPlaces(
   into: readonly string[],
   { id, path, isPathCut = false, madeAtMs }: { id: string; path?: string | undefined; isPathCut?: boolean | undefined; madeAtMs: number },

@@ -3,7 +3,7 @@ import type { FileKind } from './states.ts';
 
 /**
  * The file to which a chunk belongs, as stored in the chunk file. It is only needed if the tables are lost or older than the disks, to identify
- * chunk files that are in no row. It is a hint, written once with the first bytes: a file that is renamed later keeps its old path here.
+ * chunk files that have no row. It is a hint, written once with the first bytes: a file that is renamed later keeps its old path here.
  *
  * It is in the header page (core/chunk-format.ts) after the records, where older servers neither read nor write.
  *
@@ -29,7 +29,7 @@ export interface ChunkOrigin {
 }
 
 export const ORIGIN_OFFSET = 1536;
-/** Up to the table of checksums. */
+/** The origin may use all space up to the checksum table. */
 export const ORIGIN_BYTES = 4096 - ORIGIN_OFFSET;
 const MAGIC = 0x6e_67_72_6f; // "orgn"
 const VERSION = 1;

@@ -1,7 +1,7 @@
 /**
- * Plans from which disk of a node to which other one a chunk is moved, if any. Disks are compared by their used share. Moves start when two disks
- * differ by more than `BEGIN_APART`, and end when they differ by less than `END_APART`; with a single limit, each new chunk would start new
- * moves. All chunks of a retiring disk are moved. The target never becomes fuller than the source, so no move is undone later.
+ * Plans the next move of chunks between the disks of one node, if any. Disks are compared by their used fraction. Moves start when two disks differ
+ * by more than `START_DIFFERENCE`, and stop below `STOP_DIFFERENCE`; without this hysteresis, each new chunk would start new moves. All chunks of a
+ * retiring disk are moved. The target never becomes fuller than the source, so no move is undone later.
  */
 export interface BalanceDisk {
   id: string;
@@ -22,7 +22,7 @@ export interface DiskMove {
 const BEGIN_APART = 0.1;
 const END_APART = 0.03;
 
-/** `moving`: moves are in progress. */
+/** `moving`: balancing is in progress, so `STOP_DIFFERENCE` applies. */
 export function planDiskMove(disks: readonly BalanceDisk[], moving: boolean): DiskMove | undefined {
   const takers = disks.filter(({ state, totalBytes }) => state === 'healthy' && totalBytes > 0).sort((a, b) => usedShare(a) - usedShare(b));
   const retiring = disks.find(({ state }) => state === 'retiring');
@@ -33,7 +33,7 @@ export function planDiskMove(disks: readonly BalanceDisk[], moving: boolean): Di
   if (!fullest) return undefined;
   const apart = usedShare(fullest) - usedShare(emptiest);
   if (apart <= (moving ? END_APART : BEGIN_APART)) return undefined;
-  // After b bytes: used(full) - b/T(full) >= used(empty) + b/T(empty).
+  // Solves used(full) - b/total(full) >= used(empty) + b/total(empty) for the moved bytes b.
   const bytesMax = Math.min(emptiest.freeBytes, Math.floor(apart / (1 / fullest.totalBytes + 1 / emptiest.totalBytes)));
   return { from: fullest.id, to: emptiest.id, bytesMax };
 }

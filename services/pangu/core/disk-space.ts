@@ -14,7 +14,7 @@ export const diskSpaceSchema = z.object({
   state: z.enum(DISK_STATES),
   freeBytes: z.number().min(0),
   totalBytes: z.number().min(0),
-  /** Why it is in a bad state. */
+  /** Why the disk is not healthy. */
   reason: z.string().optional(),
 });
 export type DiskSpace = z.infer<typeof diskSpaceSchema>;

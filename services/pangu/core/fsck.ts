@@ -1,7 +1,7 @@
 import type { ChunkState, FileKind, FileState } from './states.ts';
 
 /**
- * What can be wrong with a file, determined from its rows, the registered chunk servers, and their reports about replicas. `error`: data is lost
+ * The problems that fsck can find, from a file's rows, the registered chunk servers, and their reports about replicas. Severity `error`: data is lost
  * or unreadable, has fewer replicas than possible, or the tables are inconsistent. `warning`: the problem resolves itself (a server restarts, one
  * replica too many), or the data is safe but could be safer.
  */
@@ -47,9 +47,9 @@ export interface ReplicaReport {
   node: string;
   /** Absent: nothing is wrong, or it is unknown. */
   problem?: { kind: 'bad' | 'missing' | 'unverified'; detail: string };
-  /** The problem is that its file is shorter than the chunk. */
+  /** The replica's file is shorter than the chunk. */
   isShort?: boolean;
-  /** Readers may get data from it. Also true if only some of its blocks are damaged, or if its server cannot check it. */
+  /** Readers may get data from this replica. Also true if only some of its blocks are damaged, or if its server cannot check it. */
   readable: boolean;
 }
 
@@ -58,15 +58,15 @@ export interface FsckChunk {
   length: number;
   wanted: number;
   nodes: readonly string[];
-  /** According to the ledger, each of its replicas was found damaged, and no valid one since. */
+  /** According to the ledger, every replica was found damaged, and no valid one has been found since. */
   damaged?: boolean;
   /** Reports of the servers that were asked. @default none was asked */
   reports?: readonly ReplicaReport[];
 }
 
 /**
- * `dead`: nodes whose replicas no longer count. The writer of an open chunk manages its replicas. So for such a chunk, only problems that affect
- * readers are reported, and synced data with too few replicas.
+ * Finds the problems of one chunk. `dead`: nodes whose replicas no longer count. The writer of an open chunk manages its replicas, so for such a
+ * chunk only problems that affect readers are reported, and synced data with too few replicas.
  */
 export function judgeChunk(chunk: FsckChunk, servers: readonly FsckServer[], dead: readonly string[]): Finding[] {
   const { state, length, wanted, reports = [] } = chunk;
@@ -107,7 +107,7 @@ export interface FsckFile {
   bytes: number;
   /** All chunks are sealed and cover the file without gaps or overlaps. */
   whole: boolean;
-  /** Null: unknown. */
+  /** The writer's id; null if unknown. */
   writer: string | null;
   idleMs: number;
 }
@@ -115,7 +115,7 @@ export interface FsckFile {
 /** A file without a known writer counts as abandoned after this time. */
 const IDLE_MS_MAX = 3600_000;
 
-/** `writers`: ids of the running clients; undefined if unknown. */
+/** Finds the problems of one file. `writers`: ids of the running clients; undefined if unknown. */
 export function judgeFile(file: FsckFile, writers: ReadonlySet<string> | undefined): Finding[] {
   const found: Finding[] = [];
   const { state, kind, size, bytes, whole, writer, idleMs } = file;

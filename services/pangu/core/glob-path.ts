@@ -1,10 +1,7 @@
 import { type GlobSegment, parseGlob } from './glob-pattern.ts';
 import { parsePath } from './path.ts';
 
-/**
- * Returns a function that tells whether a path, or a directory above it, matches one of the patterns. For paths that are not in a directory tree.
- * Errors: EINVAL.
- */
+/** Returns a function that tests whether a path, or a directory above it, matches one of the patterns. It reads no directories. Errors: EINVAL. */
 export function pathMatcher(patterns: readonly string[], cluster: string): (path: string) => boolean {
   const parsed = patterns.map((pattern) => parseGlob(pattern === '/' ? '/**' : pattern.replace(/\/$/, ''), cluster));
   return (path) => {
@@ -13,7 +10,7 @@ export function pathMatcher(patterns: readonly string[], cluster: string): (path
   };
 }
 
-/** Follows all ways through the pattern at the same time, so each name costs at most the length of the pattern. */
+/** Tracks all possible positions in the pattern at once, like an NFA, so each name costs at most the length of the pattern. */
 function matches(segments: readonly GlobSegment[], names: readonly string[]): boolean {
   const last = segments.length - 1;
   let places = withThoseBehindDeep(segments, [0]);
@@ -30,7 +27,7 @@ function matches(segments: readonly GlobSegment[], names: readonly string[]): bo
   return false;
 }
 
-/** `**` also matches no directory. */
+/** Adds the position after each `**`, because `**` also matches zero directories. */
 function withThoseBehindDeep(segments: readonly GlobSegment[], places: readonly number[]): Set<number> {
   const all = new Set(places);
   for (const place of all) if (segments[place]!.kind === 'deep' && place < segments.length - 1) all.add(place + 1);

@@ -31,5 +31,5 @@ export function parseGlob(pattern: string, cluster: string): GlobSegment[] {
     });
 }
 
-/** The pattern of all files below a directory, whatever characters its name has. */
+/** The pattern that matches all files below a directory, with the special characters of its path escaped. */
 export const patternBelow = (directory: string): string => `${directory.replace(/[*?[\]{}\\]/g, '\\$&').replace(/\/$/, '')}/**`;

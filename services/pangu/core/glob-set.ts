@@ -32,9 +32,8 @@ export interface GlobSet {
 }
 
 /**
- * Reads a set after `[`, starting at `start`: `a-z0]`, or with `!` or `^` first for all other characters. A `]` as the first character is
- * literal.
- * Returns undefined if the set has no end. Errors: EINVAL (an unknown `[:…:]` class; `[=…=]` and `[.….]`, which depend on a language).
+ * Parses a bracket expression such as `[a-z0]`, from `start`, the index after `[`. A leading `!` or `^` negates it, and a leading `]` is literal.
+ * Returns undefined if it is not closed. Errors: EINVAL (an unknown `[:…:]` class; `[=…=]` and `[.….]`, which depend on the locale).
  */
 export function readSet(pieces: readonly string[], start: number): GlobSet | undefined {
   const not = pieces[start] === '!' || pieces[start] === '^';

@@ -5,18 +5,18 @@
 export const LEDGER_KINDS = [
   'nodeDead', // a server was down for so long that its replicas are created again elsewhere; bytes: their total size
   'nodeBack', // a dead server is back
-  'replicaMissed', // a writer continued without it
-  'chunkShort', // it has too few replicas, and no server has enough space; ends with replicaMade
-  'replicaLost', // its file is no longer on its disk
-  'replicaBad', // its bytes do not match their checksums, or it is stale
-  'replicaKept', // one that a writer had dropped is used again, because the others are damaged or too few
-  'replicaMade', // a missing one was copied; bytes: its size
-  'replicaMoved', // it was moved to another node; bytes: its size
-  'replicaOver', // one too many was removed
-  'replicaLeft', // removed from a draining node, because the others are enough
-  'fileOrphaned', // a chunk file that is in no row was moved to quarantine
-  'chunkUnavailable', // no replica is on a server that is not dead
-  'chunkDamaged', // each of its replicas was found damaged: it cannot be read
+  'replicaMissed', // a writer continued without this replica
+  'chunkShort', // the chunk is under-replicated, and no server has enough space; ends with replicaMade
+  'replicaLost', // the replica's file is gone from its disk
+  'replicaBad', // the replica fails its checksums, or is stale
+  'replicaKept', // a replica that a writer had dropped is used again, because the others are damaged or too few
+  'replicaMade', // a missing replica was created; bytes: its size
+  'replicaMoved', // a replica was moved to another node; bytes: its size
+  'replicaOver', // a surplus replica was removed
+  'replicaLeft', // a replica was removed from a draining node, because the others are enough
+  'fileOrphaned', // a chunk file without a row in the database was moved to quarantine
+  'chunkUnavailable', // all replicas are on dead servers
+  'chunkDamaged', // every replica was found damaged: the chunk cannot be read
   'chunkAvailable', // a valid replica is accessible again
 ] as const;
 export type LedgerKind = (typeof LEDGER_KINDS)[number];
@@ -26,7 +26,7 @@ export interface LedgerNote {
   chunk?: string;
   node?: string;
   bytes?: number;
-  /** A description for people. */
+  /** A human-readable description. */
   cause?: string;
 }
 

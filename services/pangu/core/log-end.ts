@@ -28,7 +28,7 @@ export interface LogEnd {
   readonly unsure?: 'lost' | 'lastBatch';
 }
 
-/** `toldLength`: the length that masters know to be acknowledged. */
+/** `reportedLength`: the length that masters know to be acknowledged. */
 export function endOfLog(toldLength: number, replicas: readonly FoundReplica[]): LogEnd {
   const lastBatchStart = Math.max(0, ...replicas.map((replica) => replica.settledLength ?? 0));
   const settledLength = Math.max(toldLength, lastBatchStart);

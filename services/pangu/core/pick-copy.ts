@@ -24,7 +24,7 @@ export interface PickedCopy {
   to: string;
 }
 
-/** Separates chunks that fit on no server, because disks are nearly full. They must not block the others. */
+/** Separates chunks that fit on no server (`short`), because disks are nearly full. They must not block the others. */
 export function splitByRoom<L extends Lacking>(lacking: readonly L[], servers: readonly PlacementNode[]): { fitting: L[]; short: L[] } {
   const fits = ({ length, roomBytes = length, kind, nodes }: L): boolean =>
     thoseWithRoom(servers, { chunkBytes: roomBytes, exclude: nodes, kind }).length > 0;

@@ -4,18 +4,18 @@ import type { FileKind } from './states.ts';
 /**
  * Chooses the nodes for the replicas of a new chunk.
  *
- * Criteria, in this order: nodes with enough space; no node twice; as many different racks as possible, so that losing one rack never loses a
- * chunk if another rack had space; within a rack, as many different machines as possible, because all chunk servers of a machine fail together;
- * the first replica on the writer's own machine, which saves network traffic; emptier and less busy nodes.
+ * Criteria, in this order: nodes with enough space; no node twice; as many different racks as possible, so that losing one rack never loses a chunk
+ * if another rack had space; within a rack, as many different hosts as possible, because all chunk servers of a host fail together; the first replica
+ * on the writer's own host, which saves network traffic; emptier and less busy nodes.
  *
- * The last criterion is random, weighted by free bytes. Always choosing the emptiest node would send all new chunks of the cluster to it, and a
- * node with twice the space gets twice as many. A busy node gets a lower weight: half with `BUSY_HALVING` running operations per disk. This
- * number is some seconds old, so it only shifts the probabilities.
+ * The last criterion is random, weighted by free bytes. Always choosing the emptiest node would send all new chunks of the cluster to it, and a node
+ * with twice the space gets twice as many. A busy node gets a lower weight: half with `BUSY_HALVING` running operations per disk. This number is some
+ * seconds old, so it only shifts the probabilities.
  */
 export interface PlacementNode {
   id: string;
   rack: string;
-  /** Nodes on one machine fail together. @default the node itself */
+  /** The node's host. Nodes on one host fail together. @default the node itself */
   machine?: string;
   /** Free space on all its disks. */
   freeBytes: number;
@@ -25,7 +25,7 @@ export interface PlacementNode {
   randomFreeBytes?: number;
   /** Average number of running operations per disk. @default 0 */
   busy?: number;
-  /** It is being drained and gets no new chunks. @default false */
+  /** A draining node gets no new chunks. @default false */
   draining?: boolean;
 }
 
@@ -91,7 +91,7 @@ function isOpenTo({ id, draining }: PlacementNode, { exclude }: Pick<PlacementWi
   return !draining && !exclude?.includes(id);
 }
 
-/** The nodes in racks with the fewest replicas of the chunk, and among them those on machines with the fewest. */
+/** The nodes in racks with the fewest replicas of the chunk, and among them those on hosts with the fewest. */
 function leastCrowded(candidates: PlacementNode[], taken: readonly Place[]): PlacementNode[] {
   const inRacks = leastUsed(candidates, (node) => taken.filter(({ rack }) => rack === node.rack).length);
   return leastUsed(inRacks, (node) => taken.filter((other) => machineOf(other) === machineOf(node)).length);
@@ -111,7 +111,7 @@ function weightOf({ freeBytes, busy = 0 }: PlacementNode): number {
   return freeBytes / (1 + busy / BUSY_HALVING);
 }
 
-/** A weighted random choice, see above. */
+/** Picks a node at random, weighted by `weightOf`. */
 export function draw(candidates: readonly PlacementNode[], random: Random): PlacementNode {
   const total = candidates.reduce((sum, node) => sum + weightOf(node), 0);
   let ticket = random.next() * total;
