@@ -7,15 +7,15 @@ import { column, columnsOf, type Selected, selectFrom } from './rows.ts';
 const FIRST_PLACE = 1_000_000;
 
 /** Turns each expression into a column, unless it is one, so that rows can be partitioned by it. Also returns the column indexes. */
-export function withColumns(input: Fragment, expressions: readonly Expression[]): { fragment: Fragment; places: number[] } {
+export function withColumns(input: Fragment, expressions: readonly Expression[]): { fragment: Fragment; indexes: number[] } {
   const added: [number, Selected][] = [];
-  const places = expressions.map((expression) => {
+  const indexes = expressions.map((expression) => {
     if (expression.expression_class === 'BOUND_REF') return expression.index;
     const place = FIRST_PLACE + added.length;
     added.push([place, { sql: expressionSql(expression, column), type: typeOf(expression) }]);
     return place;
   });
-  if (added.length === 0) return { fragment: input, places };
+  if (added.length === 0) return { fragment: input, indexes };
   const own = columnsOf(input, 'r');
-  return { fragment: madeOf([input], selectFrom(input, new Map([...own, ...added])), input.spread), places };
+  return { fragment: madeOf([input], selectFrom(input, new Map([...own, ...added])), input.spread), indexes };
 }

@@ -1,8 +1,9 @@
 /**
- * Groups rows in two steps: first those of each instance, and then what the instances found. So only one row of each group and instance is sent.
+ * Two-phase aggregation: each instance aggregates its own rows, and a second step merges the partial results. So only one row per group and instance
+ * is shuffled.
  *
- * An aggregate over distinct values can't be joined from parts. Its values become keys of the first step instead, and the last step has them all. With several
- * grouping sets, the first step makes the rows of each set, and `grouping` tells them apart.
+ * Distinct aggregates can't be merged. Their arguments become extra keys of the first step, so the last step sees all values. With several grouping
+ * sets, the first step produces rows for each set, and `grouping` tells them apart.
  */
 import { aggregateSql } from './aggregate-sql.ts';
 import { columnsIn, expressionSql, typeOf } from './expression-sql.ts';
@@ -15,25 +16,25 @@ import { grouped } from './sizes.ts';
 import type { Stages } from './stages.ts';
 import { typeSql } from './type-sql.ts';
 
-/** For them it makes no difference whether values are distinct. */
+/** Aggregates whose result is the same with and without `distinct`. */
 const SAME_IF_DISTINCT = new Set(['any_value', 'arbitrary', 'bit_and', 'bit_or', 'bool_and', 'bool_or', 'first', 'max', 'min']);
 
 interface UsedAggregate {
   aggregate: Aggregate;
-  /** In the result. */
+  /** Column index in the result. */
   place: number;
-  /** Undefined for distinct values, which only the last step calculates with. */
+  /** Undefined for a distinct aggregate, which only the last step computes. */
   step: PartialAggregate | undefined;
 }
 
-/** The rows of the first step. */
+/** The output of the first step. */
 interface Found {
   rows: Fragment;
-  /** The columns by which the last step groups: the groups, and what tells grouping sets apart. */
+  /** Group keys of the last step: the groups, plus the `grouping` columns. */
   keys: number[];
-  /** Where the distinct values are, by their places in the input. */
+  /** Column index of each argument of a distinct aggregate, by its index in the input. */
   values: ReadonlyMap<number, number>;
-  /** The first column of what the aggregates found. */
+  /** Index of the first column of partial results. */
   firstFound: number;
 }
 
@@ -45,13 +46,13 @@ export function groupInSteps(operator: Grouping, input: Fragment, needed: Readon
     if (!needed.has(groups.length + i)) continue;
     const isOfDistinct = aggregate.aggregate_type === 'DISTINCT' && !SAME_IF_DISTINCT.has(aggregate.name);
     const step = isOfDistinct ? undefined : partialAggregate(aggregate);
-    // Distinct constants would add no key to the first step, which then has a row even if the input has none.
+    // A distinct constant would add no key to the first step, which would then emit a row even for empty input.
     if (!step && (!isOfDistinct || columnsIn(aggregate).length === 0)) return undefined;
     used.push({ aggregate, place: groups.length + i, step });
   }
   const hasValues = used.some(({ step }) => !step);
   const hasSameSets = new Set(sets.map(String)).size < sets.length;
-  // A grouping set without columns has a row even if there are none in the table.
+  // An empty grouping set yields a row even for empty input.
   if (sets.length > 1 && (hasSameSets || (hasValues && sets.some((set) => set.length === 0)))) return undefined;
   const found = firstStep(operator, input, used);
   return lastStep(operator, { ...found, rows: stages.bringTogether(found.rows, groups.length > 0 ? found.keys : []) }, used, needed);
@@ -100,7 +101,7 @@ function lastStep(
   for (const [i, each] of asked.entries()) results.set(groups.length + expressions.length + i, each);
   const last = selectFrom(rows, new Map([...results].filter(([place]) => needed.has(place))), groupBySql(grouping, []));
   if (rows.spread.kind === 'whole') return madeOf([rows], last, used.every(({ aggregate }) => isExact(aggregate)) ? rows.spread : ONCE);
-  // The rows are shared out by all keys, and the result has only the groups among them.
+  // The rows are partitioned by all keys, but the result keeps only the groups, so it may lose the partitioning.
   const ownKeys = [...groups.keys()].map((place) => new Set([place]));
   return madeOf([rows], last, keys.length > groups.length ? { kind: 'parts' } : { kind: 'parts', keys: ownKeys });
 }

@@ -10,7 +10,7 @@ const JOINS: Readonly<Record<string, string>> = { INNER: 'join', LEFT: 'left joi
 const ofLeft = (place: number): string => `l.c${place}`;
 const ofRight = (place: number): string => `r.c${place}`;
 
-/** @param needed the columns of the result that are used */
+/** Writes the SQL of a join. @param needed the result columns that are used */
 export function joinRows(join: Join, left: Rows, right: Rows, needed: ReadonlySet<number>): Rows {
   const { type, join_type: kind = 'INNER' } = join;
   const width = widthOf(join.children[0]!);
@@ -23,7 +23,7 @@ export function joinRows(join: Join, left: Rows, right: Rows, needed: ReadonlySe
   if (join.predicate && !((kind === 'INNER' || kind === 'LEFT') && staysPredicate(join.predicate, width)))
     throw new CannotSplit('it has an asof join with an unusual condition');
   const on = conditionSql(join, width);
-  // A row has a nearest match if it has any, so `asof` makes no difference here.
+  // A row has a nearest match exactly if it has any match, so `asof` can be dropped here.
   if (kind === 'SEMI' || kind === 'ANTI') return selectRows(new Map(columns), `from ${l} ${kind.toLowerCase()} join ${r} on ${on}`);
   if (kind === 'RIGHT_SEMI' || kind === 'RIGHT_ANTI')
     return selectRows(new Map(columnsOf(right, 'r', needed)), `from ${r} ${kind.slice('RIGHT_'.length).toLowerCase()} join ${l} on ${on}`);
@@ -40,7 +40,7 @@ function conditionSql({ conditions = [], condition, predicate }: Join, width: nu
 const comparisonSql = ({ left, right, comparison: type }: JoinCondition): string =>
   `${expressionSql(left, ofLeft)} ${comparison(type)} ${expressionSql(right, ofRight)}`;
 
-/** Whether the left row is in the right side, for `in`, `any` and `exists` within expressions. It may be null. */
+/** The nullable mark column of a MARK join, for `in`, `any` and `exists` in expressions: whether the left row has a match. */
 function markColumn(join: Join, right: string, needed: ReadonlySet<number>, place: number): [number, Selected][] {
   if (!needed.has(place)) return [];
   const { conditions = [], mark_types: correlated = [] } = join;
@@ -55,7 +55,7 @@ function markColumn(join: Join, right: string, needed: ReadonlySet<number>, plac
   return [[place, { sql: `((${tested}) ${operator} any (select ${values} from ${right}${where}))`, type: 'BOOLEAN' }]];
 }
 
-/** The value of a correlated subquery. DuckDB fails if there are several. */
+/** Writes a SINGLE join as a correlated scalar subquery, so that DuckDB fails if there are several matches. */
 function singleRows(join: Join, left: Rows, right: Rows, needed: ReadonlySet<number>, width: number): Rows {
   const values = columnsOf(right, 'r', needed, width);
   const packed = values.map(([place, { sql }]) => `c${place} := ${sql}`).join(', ') || 'nothing := true';

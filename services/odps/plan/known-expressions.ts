@@ -1,4 +1,4 @@
-/** The expressions, types and scan filters of a plan that may be split, with all of their fields. See `known-plan.ts`. */
+/** Allowlist of the expressions, types and scan filters in a plan that may be split, with all their fields. See `known-plan.ts`. */
 import { CannotSplit } from './cannot-split.ts';
 import { type Check, type Fields, ignored, listOf, object, oneOf, optional, scalar, union } from './plan-checks.ts';
 import type { Called, SqlType } from './plan-format.ts';
@@ -24,7 +24,7 @@ const knownType = object({
   ),
 });
 
-/** A type that can be written in SQL. This rules out collations, with which equal values have different hashes. */
+/** A type that can be written in SQL. This rules out collations, under which equal values have different hashes. */
 export const sqlType: Check = (value, field) => {
   typeSql(value as SqlType);
   typeFields(value, field);
@@ -36,7 +36,7 @@ export const orders = listOf(
   object({ type: oneOf('ASCENDING', 'DESCENDING'), null_order: oneOf('NULLS FIRST', 'NULLS LAST'), expression }),
 );
 
-/** What DuckDB made of constant arguments. The writers of calls know which function may have which settings. */
+/** Bind data: what DuckDB derived from constant arguments. The code that writes each call checks which fields it may have. */
 const settings = object({
   // These follow from the types of the arguments.
   check_overflow: ignored,
@@ -54,7 +54,7 @@ const settings = object({
   bind_data: optional(object({ stype: ignored, aggr_expr: expression })),
 });
 
-/** Scalar, aggregate and table functions have these fields. A window function that is no aggregate has none of them. */
+/** Fields of scalar, aggregate and table functions. Non-aggregate window functions have none of them. */
 export const FUNCTION_FIELDS: Fields = {
   name: optional(scalar),
   arguments: ignored,
@@ -126,7 +126,7 @@ const expressionFields = union(
 const knownExpression: Check = (value, field) => {
   expressionFields(value, field);
   const { name, children = [], original_arguments: written = [], has_serialize: hasSettings } = value as Partial<Called>;
-  // DuckDB has consumed an argument, and the plan doesn't say what it was.
+  // DuckDB consumed an argument during binding, and the plan doesn't record it.
   if (written.length > children.length && !hasSettings) throw new CannotSplit(`its plan lacks an argument of ${name}`);
 };
 

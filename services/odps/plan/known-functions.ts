@@ -1,6 +1,6 @@
 /**
- * What a stage may call. Each gives the same value for the same arguments on every machine, and its call in the plan has all arguments that its call in SQL has.
- * Others are refused, such as `random`, `nextval`, `getvariable`, and `age`, which can ask for the time.
+ * Allowlist of the functions that a stage may call. Each is deterministic across hosts, and keeps all its arguments in the plan. Others are refused,
+ * such as `random`, `nextval`, `getvariable`, and `age`, which can read the clock.
  */
 const words = (text: string): ReadonlySet<string> => new Set(text.trim().split(/\s+/));
 
@@ -35,7 +35,7 @@ export const FUNCTIONS = words(`
   constant_or_null create_sort_key error
 `);
 
-/** They stand between or before their arguments. */
+/** Infix and prefix operators. */
 export const OPERATORS = words('+ - * / // % ** ^ & | ~ << >> || ~~ !~~ ~~* !~~* ~~~ ^@ && @> <@ <-> ->> @');
 
 export const COMPARISONS: Readonly<Record<string, string>> = {

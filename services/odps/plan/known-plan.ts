@@ -1,7 +1,7 @@
 /**
- * The operators of a plan that may be split, with all of their fields. A stage is SQL that is written from the plan, so a field that nobody reads would be dropped in
- * silence, and the stage would calculate something else. Therefore each field is listed here: it is read, or it must have its neutral value, or it is `ignored` because
- * it has no effect on the rows. With any other operator, join kind or field, the query runs as one task.
+ * Allowlist of the operators in a plan that may be split, with all their fields. A stage's SQL is generated from the plan, so an unhandled field
+ * would be silently dropped and change the result. Therefore each field is listed: it is handled, or must have its neutral value, or is `ignored`
+ * because it doesn't affect the rows. With any other operator, join kind or field, the query runs as one task.
  */
 import { CannotSplit } from './cannot-split.ts';
 import { constant, expression, FUNCTION_FIELDS, orders, scanFilter, sqlType } from './known-expressions.ts';
@@ -16,7 +16,7 @@ const operator: Check = (value, field) => knownOperator(value, field);
 const inputs = (count: number): Check => listOf(operator, count);
 const expressions = listOf(expression);
 
-/** How DuckDB writes an index that is not set. */
+/** DuckDB's value for an unset index. */
 const NO_INDEX = '18446744073709551615';
 
 const join = (...kinds: string[]): Fields => ({
@@ -62,7 +62,7 @@ const SCAN: Fields = {
   names: listOf(scalar),
   projection_ids: listOf(scalar),
   table_filters: object({ filters: listOf(object({ key: scalar, value: scanFilter })) }),
-  // The options of a stand-in, which the planner has chosen itself.
+  // Options of the stub file's scan, which the planner set itself.
   function_data: ignored,
   parameters: optional(listOf(constant)),
   named_parameters: optional(empty),
@@ -70,7 +70,7 @@ const SCAN: Fields = {
   input_table_names: ignored,
   projected_input: empty,
   column_indexes: listOf(
-    // `child_indexes` are the fields of a struct that are used. Stages read all of them.
+    // `child_indexes` are the struct fields in use. Stages read the whole struct.
     object({
       index: scalar,
       child_indexes: ignored,
@@ -120,7 +120,7 @@ const knownOperator = union('operator', 'type', {
     grouping_functions: listOf(listOf(scalar)),
     distinct_validity: ignored,
   },
-  // DuckDB plans `union` as a `union all` whose rows are made distinct.
+  // DuckDB plans `union` as `union all` followed by `distinct`.
   LOGICAL_UNION: { ...SET_FIELDS, children: listOf(operator), setop_all: oneOf(true) },
   LOGICAL_EXCEPT: { ...SET_FIELDS, children: inputs(2) },
   LOGICAL_INTERSECT: { ...SET_FIELDS, children: inputs(2) },

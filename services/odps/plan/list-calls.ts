@@ -1,4 +1,4 @@
-/** Calls of functions on lists that have an expression or an aggregate in their settings. */
+/** Writes calls of list functions whose bind data contains a lambda or an aggregate. */
 import { constantArguments } from './aggregate-settings.ts';
 import type { Called, Expression, FunctionCall } from './plan-format.ts';
 
@@ -26,13 +26,13 @@ export function listCallSql(
   const depth = lambdasIn(lambda);
   const parameters = Array.from({ length: (name.endsWith('reduce') ? 2 : 1) + (hasIndex ? 1 : 0) }, (_, i) => `e${depth}_${i}`);
   const own = hasInitial ? 2 : 1;
-  // The plan counts from the last parameter to the first, and then the columns that the expression uses. They are arguments of the call, too.
+  // The plan numbers the lambda's parameters in reverse, then the captured columns, which are also arguments of the call.
   const column = (index: number): string => parameters.at(-1 - index) ?? values[own + index - parameters.length]!;
   const given = values.slice(0, own);
   return `${name}(${[given[0], `lambda ${parameters.join(', ')}: ${expressionSql(lambda, column)}`, ...given.slice(1)].join(', ')})`;
 }
 
-/** So each lambda has other names than those around it. */
+/** Nesting depth of lambdas, used to give each level its own parameter names. */
 function lambdasIn(part: unknown): number {
   if (typeof part !== 'object' || part === null) return 0;
   const below = Math.max(0, ...Object.values(part).map(lambdasIn));

@@ -1,23 +1,23 @@
 import type { StageDraft } from './fragment.ts';
 
 /**
- * A stage becomes a part of the only one that reads it, if each of its instances would read exactly what one instance of the other sends. The planner can't know that
- * earlier, because a fragment that is read twice may have readers in several stages.
+ * Inlines a stage into its only reader if no rows move between instances. The planner can't do this earlier, because a fragment that is read twice
+ * may have readers in several stages.
  */
 export function mergeStages(stages: readonly StageDraft[]): StageDraft[] {
   const left = [...stages];
-  // From the end, so that a stage is complete when it is merged into its reader.
+  // Go backwards, so that a reader is complete before a stage is merged into it.
   for (let i = left.length - 2; i >= 0; i--) {
     const stage = left[i]!;
-    const readers = left.flatMap((reader, place) =>
+    const readers = left.flatMap((reader, index) =>
       Object.entries(reader.reads).flatMap(([name, read]) =>
-        'stage' in read && read.stage === stage.name ? [{ reader, place, name, read }] : [],
+        'stage' in read && read.stage === stage.name ? [{ reader, index, name, read }] : [],
       ),
     );
     const [only] = readers;
     if (readers.length !== 1 || !only || !isSameInstance(stage, only.reader, only.read.rows)) continue;
     const { [only.name]: _, ...others } = only.reader.reads;
-    left[only.place] = {
+    left[only.index] = {
       ...only.reader,
       reads: { ...stage.reads, ...others },
       named: new Map([...stage.named, [only.name, `(${stage.select})`], ...only.reader.named]),

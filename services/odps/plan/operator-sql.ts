@@ -7,7 +7,7 @@ import { column, columnsOf, narrowed, type Rows, type Selected, selectFrom, sele
 import { typeSql } from './type-sql.ts';
 import { windowSql } from './window-sql.ts';
 
-/** Operators with one input. Their SQL is right for all rows, or for those of one instance. */
+/** Operators with one input. Their SQL is the same for all rows and for one instance's rows. */
 export type UnaryOperator = Extract<
   Operator,
   {
@@ -27,7 +27,7 @@ export type UnaryOperator = Extract<
 const sqlOf = (expression: Expression): string => expressionSql(expression, column);
 const selected = (expression: Expression): Selected => ({ sql: sqlOf(expression), type: typeOf(expression) });
 
-/** @param needed the columns of the result that are used */
+/** Writes the SQL of a unary operator. @param needed the result columns that are used */
 export function operatorRows(operator: UnaryOperator, input: Rows, needed: ReadonlySet<number>): Rows {
   const select = (columns: Iterable<[number, Selected]>, rest?: string, distinct?: string): Rows =>
     selectFrom(input, new Map(columns), rest, distinct);
@@ -58,7 +58,7 @@ export function operatorRows(operator: UnaryOperator, input: Rows, needed: Reado
   }
 }
 
-/** The columns of the input, and then those that the operator calculates. */
+/** The input's columns, followed by those that the operator computes. */
 function withAdded(
   { children, expressions }: { children: Operator[]; expressions: readonly { return_type: SqlType }[] },
   own: readonly [number, Selected][],
@@ -93,8 +93,8 @@ function groupedRows(
 }
 
 /**
- * SQL takes two keys with the same text for one, but they may be in different grouping sets. DuckDB's plan has such keys where a join makes two columns equal. So each key
- * of several sets gets a column of its own.
+ * Gives each key of several grouping sets its own column. SQL would merge keys with the same text even across sets, and DuckDB's plan has such keys
+ * where a join makes two columns equal.
  */
 export function groupingKeys(input: Rows, keys: readonly Selected[], sets: readonly number[][]): { rows: Rows; keys: readonly Selected[] } {
   if (sets.length <= 1) return { rows: input, keys };
@@ -106,7 +106,7 @@ export function groupingKeys(input: Rows, keys: readonly Selected[], sets: reado
   };
 }
 
-/** The function `grouping`, which tells the grouping sets apart. */
+/** Columns for calls of `grouping`, which identifies a row's grouping set. */
 export const groupingColumns = (functions: number[][], keys: readonly Selected[], first: number): [number, Selected][] =>
   functions.map((places, i) => [first + i, { sql: `grouping(${places.map((place) => keys[place]!.sql).join(', ')})`, type: 'BIGINT' }]);
 

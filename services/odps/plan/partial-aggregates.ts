@@ -4,18 +4,18 @@ import type { Aggregate } from './plan-format.ts';
 import { column, type Selected } from './rows.ts';
 import { typeSql } from './type-sql.ts';
 
-/** An aggregate in two steps: for the rows of each instance, and then for what the instances found. */
+/** An aggregate split into a partial step (`first`), run by each instance, and a final step (`last`) that merges the partial results. */
 export interface PartialAggregate {
   first: Selected[];
-  /** @param found the columns of the first step */
-  last(found: readonly string[]): string;
+  /** @param partials the columns of the first step */
+  last(partials: readonly string[]): string;
 }
 
-/** The same function joins what it gave. */
+/** Aggregates whose partial results are merged with the same function. */
 const SELF = new Set(['any_value', 'bit_and', 'bit_or', 'bit_xor', 'bool_and', 'bool_or', 'max', 'min']);
 const FIRST = new Set(['arbitrary', 'first']);
 const COUNTS = new Set(['count', 'count_star']);
-/** Like `sum`, and unlike `count`, they are null if they got no value. */
+/** Merged with `sum`. Unlike `count`, they return null for no values. */
 const SUMS = new Set(['count_if', 'countif', 'sum', 'sum_no_overflow']);
 const NUMBER = /^(DECIMAL|DOUBLE|FLOAT|U?(TINY|SMALL|BIG|HUGE)?INT(EGER)?$)/;
 
@@ -28,7 +28,7 @@ export function partialAggregate(aggregate: Aggregate): PartialAggregate | undef
   if (SELF.has(name) || SUMS.has(name))
     return { first: [whole], last: ([found]) => `cast(${SUMS.has(name) ? 'sum' : name}(${found}) as ${type})` };
   if (FIRST.has(name)) {
-    // An instance without rows has no first one, which is not the same as a first one that is null.
+    // Count the rows too, to tell an instance without rows from one whose first value is null.
     const counted = {
       sql: aggregateSql({ ...aggregate, name: 'count_star', children: [], aggregate_type: 'NON_DISTINCT' }, column),
       type: 'BIGINT',
@@ -50,7 +50,7 @@ function average({ children, filter }: Aggregate): PartialAggregate {
     { sql: `count(${expressionSql(value!, column)})${filtered}`, type: 'BIGINT' },
   ];
   if (sumType === 'HUGEINT') return { first, last: ([sum, count]) => wholeQuotient(`sum(${sum})`, `sum(${count})`) };
-  // DuckDB divides whole numbers also for decimals. Otherwise 0.30 / 3 would be 0.09999999999999999.
+  // DuckDB averages decimals by dividing the unscaled integers. Otherwise 0.30 / 3 would be 0.09999999999999999.
   const [, digits = 0] = /^DECIMAL\(\d+,(\d+)\)$/.exec(type) ?? [];
   const last = ([sum, count]: readonly string[]): string =>
     Number(digits) === 0
@@ -59,7 +59,7 @@ function average({ children, filter }: Aggregate): PartialAggregate {
   return { first, last };
 }
 
-/** A DOUBLE holds whole numbers up to 2^53. A larger sum is divided before it is rounded, since DuckDB's own `avg` has more digits for it. */
+/** A DOUBLE is exact only up to 2^53. A larger sum is divided before rounding, to match the precision of DuckDB's own `avg`. */
 const wholeQuotient = (sum: string, count: string): string =>
   `case when ${sum} between -${2 ** 53} and ${2 ** 53} then ${sum}::DOUBLE / ${count} else (${sum} // ${count})::DOUBLE + (${sum} % ${count})::DOUBLE / ${count} end`;
 
@@ -81,6 +81,6 @@ const EXACT = new Set([
 ]);
 const INEXACT_NUMBERS = new Set(['DOUBLE', 'FLOAT']);
 
-/** Gives the same for the same rows in any order. Sums of DOUBLE differ in the last digits. */
+/** Whether the result is independent of row order. Floating-point sums differ in the last digits. */
 export const isExact = ({ name, children }: Aggregate): boolean =>
   EXACT.has(name) && !(/^(avg|sum)/.test(name) && children.some((child) => INEXACT_NUMBERS.has(typeOf(child))));

@@ -1,7 +1,7 @@
-/** The building blocks of `known-plan.ts`. Each check throws CannotSplit for a value that it doesn't know. */
+/** Validators for `known-plan.ts`. Each throws CannotSplit for a value that it doesn't know. */
 import { CannotSplit } from './cannot-split.ts';
 
-/** @param field where the value is, such as `LOGICAL_GET.names` */
+/** @param field path of the value, such as `LOGICAL_GET.names` */
 export type Check = (value: unknown, field: string) => void;
 export type Fields = Readonly<Record<string, Check>>;
 
@@ -11,9 +11,9 @@ export const where =
     if (!isKnown(value)) throw new CannotSplit(`its plan has an unknown value in ${field}`);
   };
 
-/** For a field that has no effect on the rows, such as a name or a hint for the executor. */
+/** Accepts anything. Use for fields that don't affect the rows, such as names and executor hints. */
 export const ignored: Check = () => {};
-/** For a number, text or flag whose every value is either handled or refused where it is read. */
+/** Accepts any number, string or boolean. The code that reads the field must handle or refuse every value. */
 export const scalar: Check = where((value) => value !== undefined && typeof value !== 'object');
 export const empty: Check = where((value) => Array.isArray(value) && value.length === 0);
 export const oneOf = (...known: unknown[]): Check => where((value) => known.includes(value));
@@ -42,7 +42,7 @@ export const object =
     for (const [name, check] of Object.entries(fields)) check(given[name], `${field}.${name}`);
   };
 
-/** An object whose field `tag` says which other fields it has. @param noun what the note calls it */
+/** A tagged union: the field `tag` selects the other fields. @param noun names the object in the error message */
 export function union(noun: string, tag: string, kinds: Readonly<Record<string, Fields>>, common: Fields = {}): Check {
   const checks = new Map(Object.entries(kinds).map(([kind, fields]) => [kind, object({ [tag]: ignored, ...common, ...fields })]));
   return (value) => {

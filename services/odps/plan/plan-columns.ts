@@ -1,7 +1,7 @@
 import { columnsIn } from './expression-sql.ts';
 import type { Join, Operator } from './plan-format.ts';
 
-/** How many columns the rows of an operator have. */
+/** The number of columns in an operator's output. */
 export function widthOf(operator: Operator): number {
   switch (operator.type) {
     case 'LOGICAL_GET':
@@ -46,7 +46,7 @@ function joinWidth({ join_type: kind = 'INNER', children }: Join): number {
   return kind.startsWith('RIGHT_') ? right : left + right;
 }
 
-/** False for `distinct on`, and for `select distinct a … order by b`, whose rows have `b` without being distinct by it. */
+/** False for `distinct on`, and for `select distinct a … order by b`, whose rows carry `b` without comparing it. */
 export function comparesWholeRows(operator: Extract<Operator, { type: 'LOGICAL_DISTINCT' }>): boolean {
   const compared = operator.distinct_targets.flatMap((target) => (target.expression_class === 'BOUND_REF' ? [target.index] : []));
   return new Set(compared).size === widthOf(operator);
@@ -55,12 +55,12 @@ export function comparesWholeRows(operator: Extract<Operator, { type: 'LOGICAL_D
 export type NeededColumns = ReadonlyMap<Operator, ReadonlySet<number>>;
 
 /**
- * Which columns of each operator are used above it. Only those are sent between stages. DuckDB's own optimiser for this (`column_lifetime`) has to be off, since its
- * plans can't be described.
+ * Column pruning: finds the columns of each operator that its ancestors use, so that only those are sent between stages. DuckDB's own optimiser for
+ * this (`column_lifetime`) must be off, since its plans can't be serialised.
  */
 export function neededColumns(root: Operator): NeededColumns {
   const needed = new Map<Operator, Set<number>>();
-  /** Of queries that are read several times, by their numbers. */
+  /** Needed columns of each CTE, by CTE index. */
   const ofNamed = new Map<number, Set<number>>();
   const visit = (operator: Operator, columns: Iterable<number>): void => {
     const own = new Set(columns);
@@ -83,7 +83,7 @@ export function neededColumns(root: Operator): NeededColumns {
 
 export const columnsUpTo = (width: number): number[] => Array.from({ length: width }, (_, i) => i);
 
-/** @returns for each child */
+/** @returns the needed columns of each child */
 function neededBelow(operator: Operator, own: ReadonlySet<number>): Iterable<number>[] {
   const { type, children } = operator;
   switch (type) {

@@ -1,6 +1,4 @@
-/**
- * DuckDB's optimised plan, as `json_serialize_plan` of version 1.5 writes it: only the parts that are read here. `known-plan.ts` refuses a plan that has anything else.
- */
+/** The subset of DuckDB 1.5's optimised plan (`json_serialize_plan`) that the planner reads. `known-plan.ts` refuses anything else. */
 export interface SqlType {
   id: string;
   type_info: {
@@ -13,7 +11,7 @@ export interface SqlType {
   } | null;
 }
 
-/** Numbers that JavaScript can't hold are text. */
+/** Numbers that JavaScript can't represent exactly are strings. */
 export type Scalar = string | number | boolean;
 
 export interface Constant {
@@ -45,7 +43,7 @@ export type Expression =
   | { expression_class: 'BOUND_OPERATOR'; type: string; children: Expression[]; return_type: SqlType }
   | FunctionCall;
 
-/** It makes a row of each value of a list. */
+/** An `unnest` expression, which produces a row for each element of a list. */
 export interface Unnest {
   child: Expression;
   return_type: SqlType;
@@ -55,9 +53,9 @@ export interface Called {
   name: string;
   children: Expression[];
   return_type: SqlType;
-  /** As the call was written, if some of its arguments became settings. */
+  /** The argument types as written, set if some arguments became bind data. */
   original_arguments: SqlType[];
-  /** The call has settings. */
+  /** The call has bind data (`function_data`). */
   has_serialize: boolean;
   function_data?: Record<string, unknown>;
 }
@@ -65,7 +63,7 @@ export interface Called {
 export interface FunctionCall extends Called {
   expression_class: 'BOUND_FUNCTION';
   is_operator: boolean;
-  /** A user has written it. DuckDB does not say that. */
+  /** A user-defined function. Set by `parsePlan`, not by DuckDB. */
   isOfUser?: true;
 }
 
@@ -83,7 +81,7 @@ export interface Order {
 }
 
 export interface Window extends Called {
-  /** A function that is only for windows, or `WINDOW_AGGREGATE`. Only aggregates have a `name`. */
+  /** The window function, or `WINDOW_AGGREGATE`. Only aggregates have a `name`. */
   type: string;
   partitions: Expression[];
   orders: Order[];
@@ -100,7 +98,7 @@ export interface Window extends Called {
   arg_orders: Order[];
 }
 
-/** A condition that a scan checks itself. */
+/** A predicate pushed down into a scan. */
 export type ScanFilter =
   | { filter_type: 'CONSTANT_COMPARISON'; comparison_type: string; constant: Constant }
   | { filter_type: 'IS_NULL' | 'IS_NOT_NULL' | 'OPTIONAL_FILTER' | 'DYNAMIC_FILTER' }
@@ -112,13 +110,13 @@ export type ScanFilter =
 export interface Scan {
   type: 'LOGICAL_GET';
   children: Operator[];
-  /** The function that reads the table. */
+  /** The table function. */
   name: string;
   names: string[];
   returned_types: SqlType[];
-  /** Places in `column_indexes`. Empty: all of them. */
+  /** Indexes into `column_indexes`. Empty means all. */
   projection_ids: number[];
-  /** Text: no column of the table, but what DuckDB adds, such as the number of a row. */
+  /** A string index denotes a virtual column, such as the row number. */
   column_indexes: { index: number | string }[];
   table_filters: { filters: { key: number; value: ScanFilter }[] };
   function_data?: { files?: string[]; table?: string };
@@ -134,16 +132,16 @@ export interface JoinCondition {
 export interface Join {
   type: 'LOGICAL_COMPARISON_JOIN' | 'LOGICAL_DELIM_JOIN' | 'LOGICAL_ASOF_JOIN' | 'LOGICAL_ANY_JOIN' | 'LOGICAL_CROSS_PRODUCT';
   children: Operator[];
-  /** All but the cross product have it. */
+  /** Absent only for a cross product. */
   join_type?: string;
   conditions?: JoinCondition[];
-  /** The only condition of an `ANY_JOIN`, over the columns of the left side and then those of the right one. */
+  /** The only condition of an `ANY_JOIN`, over the left columns followed by the right columns. */
   condition?: Expression;
-  /** What the match of an `ASOF_JOIN` must also fulfil, over the same columns. */
+  /** An extra condition on the match of an `ASOF_JOIN`, over the same columns. */
   predicate?: Expression | null;
-  /** Of a `MARK` join: the first conditions belong to a correlated subquery, one for each type. */
+  /** For a `MARK` join: one type for each leading condition that correlates the subquery. */
   mark_types?: SqlType[];
-  /** Of a `DELIM_JOIN`: the side with the `DELIM_GET` reads their distinct values. */
+  /** For a `DELIM_JOIN`: the columns whose distinct values the `DELIM_GET` side reads. */
   duplicate_eliminated_columns?: Extract<Expression, { expression_class: 'BOUND_REF' }>[];
   delim_flipped?: boolean;
 }

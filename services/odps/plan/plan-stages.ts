@@ -1,6 +1,6 @@
 /**
- * Plans queries over *stand-ins*: empty Parquet files with the columns of the real tables. Only scans of Parquet can be described, and they can be told how many rows to
- * expect, on which the order of joins depends. A file without row groups tells nothing about values. So DuckDB can't conclude from it that a condition is never true.
+ * Plans queries over *stubs*: empty Parquet files with the real tables' columns. Only Parquet scans can be serialised, and they accept an explicit
+ * cardinality, which drives the join order. A file without row groups has no statistics, so DuckDB can't conclude that a condition is always false.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,13 +13,13 @@ import type { ResultColumn } from '../session-contract.ts';
 import { type SplitQuery, splitPlan, wholeQuery } from './split-plan.ts';
 
 export interface TableToPlan {
-  /** As the SQL names it. */
+  /** The name used in the SQL. */
   name: string;
-  /** As the stages will get them. */
+  /** The columns as the stages will read them. */
   columns: readonly Pick<TableColumn, 'name' | 'type'>[];
-  /** About how many there are. */
+  /** Estimated row count. */
   rows: number;
-  /** Each instance reads all of it. Otherwise it is shared out. */
+  /** Every instance reads the whole table. Otherwise it is split among them. */
   isSmall: boolean;
 }
 
@@ -28,14 +28,14 @@ export interface QueryToPlan {
   tables: readonly TableToPlan[];
   /** How many instances share the work. */
   partitions: number;
-  /** The functions of users that it calls. The planner knows them. */
+  /** User-defined functions that the query calls. They must be declared in the planner's DuckDB. */
   functions?: readonly string[];
-  /** One instance gives all of the result. */
+  /** A single instance must produce the whole result. */
   hasOneEnd?: boolean;
 }
 
 export interface PlannedStages extends SplitQuery {
-  /** Of the result. */
+  /** The result columns. */
   columns: ResultColumn[];
 }
 
@@ -80,14 +80,14 @@ interface StandIn extends Omit<TableToPlan, 'columns'> {
 async function makeStandIn(connection: DuckDBConnection, { name, columns, rows, isSmall }: TableToPlan, path: string): Promise<StandIn> {
   const empty = columns.map((column) => `null::${column.type} as ${quotedName(column.name)}`);
   await connection.run(`copy (select ${empty.join(', ')} where false) to ${quoted(path)} (format parquet)`);
-  // Parquet has not all types.
+  // Parquet lacks some of DuckDB's types, so cast.
   const typed = columns.map((column) => `cast(${quotedName(column.name)} as ${column.type}) as ${quotedName(column.name)}`);
   const sql = `select ${typed.join(', ')} from read_parquet(${quoted(path)}, explicit_cardinality = ${Math.max(1, Math.round(rows))})`;
   const described = await connection.runAndReadAll(`select column_name, column_type from (describe ${sql})`);
   return { name, rows, isSmall, path, sql, types: Object.fromEntries(described.getRows().map((row) => row.map(String))) };
 }
 
-/** Lets DuckDB check each stage before any of them runs. @returns what is wrong */
+/** Has DuckDB bind each stage before any runs. @returns the first problem, if any */
 async function problemOf(
   connection: DuckDBConnection,
   { stages }: SplitQuery,

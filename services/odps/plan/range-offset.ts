@@ -3,9 +3,9 @@ import type { Expression, Order } from './plan-format.ts';
 import { isSameExpression } from './same-expression.ts';
 
 /**
- * For `range 2 preceding`, the plan doesn't have the offset but the value at the frame's edge: `key - 2`, or `key + 2` in descending order. DuckDB has cast the key to the
- * type of that value, and the optimiser may have simplified it.
- * @returns the offset as it was written, or undefined if it is zero
+ * For `range 2 preceding`, the plan has the frame's boundary value instead of the offset: `key - 2`, or `key + 2` in descending order. DuckDB has
+ * cast the key to that value's type, and the optimiser may have simplified it.
+ * @returns the offset as written, or undefined if it is zero
  */
 export function rangeOffset(edge: Expression, direction: 'preceding' | 'following', [order]: readonly Order[]): Expression | undefined {
   const isKey = (value: Expression): boolean =>

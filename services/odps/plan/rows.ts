@@ -1,12 +1,12 @@
-/** Rows in SQL. */
+/** A relation in generated SQL. */
 export interface Rows {
-  /** What can stand behind `from`: a name, or a query in brackets. */
+  /** A table expression for `from`: a name, or a parenthesised query. */
   sql: string;
-  /** The types of the columns, by their places in the plan. Column 3 has the name `c3`. Those that nobody needs are left out. */
+  /** Column types by index in the plan. Column 3 is named `c3`. Unused columns are omitted. */
   types: ReadonlyMap<number, string>;
 }
 
-/** A column of rows that have the name `r` in the query. */
+/** SQL for a column of the relation aliased `r`. */
 export const column = (place: number): string => `r.c${place}`;
 
 export interface Selected {
@@ -14,28 +14,31 @@ export interface Selected {
   type: string;
 }
 
-/** @param columns by their places in the plan @param source what follows them, with `from` */
+/** @param columns by index in the plan @param source the rest of the query, starting with `from` */
 export function selectRows(columns: ReadonlyMap<number, Selected>, source: string, distinct = ''): Rows {
   const list = [...columns].map(([place, { sql }]) => (/^[a-z]+\.(c\d+)$/.exec(sql)?.[1] === `c${place}` ? sql : `${sql} as c${place}`));
   return {
-    // Rows without columns can still be counted.
+    // A relation without columns gets a dummy one, since its rows can still be counted.
     sql: `(select ${distinct}${list.join(', ') || 'true as nothing'} ${source})`,
     types: new Map([...columns].map(([place, { type }]) => [place, type])),
   };
 }
 
-/** Selects from rows that have the name `r` in the query, if there is anything to do. @param rest what follows their name */
+/** Selects from `input`, aliased `r`, and skips the subquery if it would change nothing. @param rest the clauses after the alias */
 export function selectFrom(input: Rows, columns: ReadonlyMap<number, Selected>, rest = '', distinct = ''): Rows {
   const isSame = rest === '' && distinct === '' && columns.size > 0 && [...columns].every(([place, { sql }]) => sql === column(place));
   if (isSame) return { sql: input.sql, types: new Map([...columns].map(([place, { type }]) => [place, type])) };
   return selectRows(columns, `from ${input.sql} r${rest}`, distinct);
 }
 
-/** Columns of rows that have the name `alias` in the query. @param needed only these of the result @param first the place of the first one in the result */
+/**
+ * Lists the columns of a relation aliased `alias`.
+ * @param needed keeps only these result indexes @param first the result index of the relation's first column
+ */
 export const columnsOf = ({ types }: Rows, alias: string, needed?: ReadonlySet<number>, first = 0): [number, Selected][] =>
   [...types]
     .filter(([place]) => !needed || needed.has(first + place))
     .map(([place, type]) => [first + place, { sql: `${alias}.c${place}`, type }]);
 
-/** Leaves out columns that had to be there for rows to be different. */
+/** Drops the columns that were needed only to compare rows. */
 export const narrowed = (rows: Rows, needed: ReadonlySet<number>): Rows => selectFrom(rows, new Map(columnsOf(rows, 'r', needed)));

@@ -3,7 +3,7 @@ import { constantSql } from './constant-sql.ts';
 import { comparison, expressionSql } from './expression-sql.ts';
 import type { Scan, ScanFilter } from './plan-format.ts';
 
-/** The conditions that a scan checks itself. */
+/** SQL for the predicates pushed down into a scan. */
 export const scanConditions = ({ table_filters: { filters }, names }: Scan): string[] =>
   filters.map(({ key, value }) => filterSql(value, quotedName(names[key]!)));
 
@@ -26,7 +26,7 @@ function filterSql(filter: ScanFilter, value: string): string {
       return filterSql(filter.child_filter, `struct_extract(${value}, ${quoted(filter.child_name)})`);
     case 'EXPRESSION_FILTER':
       return expressionSql(filter.expr, () => value);
-    // They only save work: another operator checks the same.
+    // These filters are only optimisations: another operator checks the same condition.
     case 'OPTIONAL_FILTER':
     case 'DYNAMIC_FILTER':
       return 'true';

@@ -1,6 +1,6 @@
 /**
- * A correlated subquery is calculated once for each distinct value that it needs of the outer query, and its result is joined with all rows of that. So the outer rows are
- * read twice. They are shared out by those values, and then all of it can often happen in the same instance.
+ * A correlated subquery is evaluated once per distinct correlated value, and its result is joined back to the outer rows, which are therefore read
+ * twice. Partitioning them by those values often keeps all of this in one instance.
  */
 import { type Fragment, madeOf } from './fragment.ts';
 import type { Join, Operator } from './plan-format.ts';
@@ -11,7 +11,7 @@ import type { Splitting } from './splitting.ts';
 import { isSharedOutBy, moved } from './spread-keys.ts';
 import { typeSql } from './type-sql.ts';
 
-/** @param below a side of the join @param withValues the same, when the distinct values are at hand */
+/** @param below splits a side of the join @param withValues splits a side that reads the distinct values */
 export function splitCorrelated(
   join: Join,
   splitting: Splitting,
@@ -34,7 +34,7 @@ function placed(rows: Fragment, places: readonly number[], compared: readonly nu
   return stages.bringTogether(rows, compared);
 }
 
-/** Those which must be equal to a column of the subquery. Rows that are shared out by them are where the subquery needs them. */
+/** The correlated values that the subquery compares for equality. Partitioning the outer rows by them co-locates both sides. */
 function comparedValues(operator: Operator): number[] {
   if (operator.type === 'LOGICAL_DELIM_JOIN') return comparedValues(operator.children[operator.delim_flipped ? 1 : 0]!);
   const conditions = 'conditions' in operator ? (operator.conditions ?? []) : [];

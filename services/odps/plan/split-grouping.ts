@@ -9,7 +9,7 @@ import { FEW_ROWS, grouped } from './sizes.ts';
 import type { Splitting } from './splitting.ts';
 import { type Keys, keysOf } from './spread-keys.ts';
 
-/** Groups rows, with as little as possible sent between instances. @param needed the columns of the result that are used */
+/** Plans an aggregation with as little shuffling as possible. @param needed the result columns that are used */
 export function splitGrouping(operator: Grouping, input: Fragment, needed: ReadonlySet<number>, { stages, notes }: Splitting): Fragment {
   const { groups, grouping_sets: sets } = operator;
   if (sets.length === 1 && sets[0]!.length < groups.length) throw new CannotSplit('it has a key outside of its grouping set');
@@ -23,17 +23,17 @@ export function splitGrouping(operator: Grouping, input: Fragment, needed: Reado
   const inSteps = groupInSteps(operator, input, needed, stages);
   if (inSteps) return inSteps;
 
-  const { fragment, places } = withColumns(
+  const { fragment, indexes } = withColumns(
     input,
     groups.filter(({ expression_class: kind }) => kind !== 'BOUND_CONSTANT'),
   );
-  const together = stages.bringTogether(fragment, sets.length <= 1 ? places : []);
+  const together = stages.bringTogether(fragment, sets.length <= 1 ? indexes : []);
   if (together.spread.kind === 'parts') return here(together, { kind: 'parts', keys: keysInGroups(together.spread, groups) });
   if (input.size > FEW_ROWS) notes.add(`${used.map(({ name }) => name).join(', ')} over all rows: one instance calculates it`);
   return here(together, ONCE);
 }
 
-/** @returns the places of the keys in the result, if rows of one group are in the same instance */
+/** @returns the partition keys as result columns, if each group is already within one instance */
 function keysInGroups(spread: Spread, groups: readonly Expression[]): Keys | undefined {
   const places = keysOf(spread)?.map(
     (key) => new Set(groups.flatMap((group, i) => (group.expression_class === 'BOUND_REF' && key.has(group.index) ? [i] : []))),

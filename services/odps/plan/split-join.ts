@@ -7,26 +7,26 @@ import { FEW_ROWS } from './sizes.ts';
 import type { Splitting } from './splitting.ts';
 import { keepingOnly, keysOf, moved } from './spread-keys.ts';
 
-/** Joins that return rows of a side only with a match there, or not at all. All instances may have all rows of that side. */
+/** Join kinds that never return unmatched rows of that side, so the side may be broadcast to all instances. */
 const ONLY_MATCHES_OF_RIGHT = new Set(['INNER', 'LEFT', 'SEMI', 'ANTI', 'MARK', 'SINGLE']);
 const ONLY_MATCHES_OF_LEFT = new Set(['INNER', 'RIGHT', 'RIGHT_SEMI', 'RIGHT_ANTI']);
 
-/** A left row of an `asof` join has one match among all right rows. An instance with only some of them would find another one. */
+/** An `asof` join picks each left row's match among all right rows, so the left side can't be broadcast against a partitioned right. */
 const mayRepeatLeft = ({ type, join_type: kind = 'INNER' }: Join): boolean =>
   type !== 'LOGICAL_ASOF_JOIN' && ONLY_MATCHES_OF_LEFT.has(kind);
 
-/** @param needed the columns of the result that are used */
+/** Plans a join. @param needed the result columns that are used */
 export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: ReadonlySet<number>, splitting: Splitting): Fragment {
   const [l, r] = placed(join, left, right, splitting);
   const { kind } = l.spread;
-  // What only one instance may run can't stand beside parts.
+  // A side that only one instance may compute must be broadcast before it joins a partitioned side.
   const sides: [Fragment, Fragment] =
     kind === r.spread.kind ? [l, r] : kind === 'whole' ? [splitting.stages.gather(l), r] : [l, splitting.stages.gather(r)];
   const spread = keepingOnly(spreadOf(join, sides[0].spread, sides[1].spread), needed);
   return madeOf(sides, joinRows(join, ...sides, needed), spread, sizeOf(join, ...sides));
 }
 
-/** Brings rows that can match to the same instances. */
+/** Chooses a broadcast or a shuffle, so that rows that can match are in the same instance. */
 function placed(join: Join, left: Fragment, right: Fragment, splitting: Splitting): [Fragment, Fragment] {
   const { stages, notes, partitions } = splitting;
   const kind = join.join_type ?? 'INNER';
@@ -37,7 +37,7 @@ function placed(join: Join, left: Fragment, right: Fragment, splitting: Splittin
 
   const sides = matchKeys(join, left, right);
   if (sides && areTogether(sides)) return [sides[0].fragment, sides[1].fragment];
-  // To send all rows of one side to all instances is less work than to send those of both sides once, if there are few of them.
+  // Broadcasting a small side costs less than shuffling both sides.
   const isLess = (side: Fragment): boolean => side.size <= FEW_ROWS && side.size * partitions <= left.size + right.size;
   if (mayGatherRight && isLess(right)) return [left, stages.gather(right)];
   if (mayGatherLeft && isLess(left)) return [stages.gather(left), right];
@@ -56,10 +56,10 @@ function sizeOf({ type, join_type: kind = 'INNER', conditions = [] }: Join, left
   return conditions.some(isEquality) ? Math.max(left.size, right.size) : left.size * right.size;
 }
 
-/** How the result is spread, with all columns of both sides. */
+/** The distribution of the result, over all columns of both sides. */
 function spreadOf(join: Join, left: Spread, right: Spread): Spread {
   const kind = join.join_type ?? 'INNER';
-  // Of right rows that are equally near, an `asof` join takes any.
+  // An `asof` join breaks ties arbitrarily, so only one instance may run it.
   if (left.kind === 'whole' && right.kind === 'whole') return left.once || right.once || join.type === 'LOGICAL_ASOF_JOIN' ? ONCE : left;
   const shift = kind.startsWith('RIGHT_') ? 0 : widthOf(join.children[0]!);
   const ofLeft = ONLY_MATCHES_OF_RIGHT.has(kind) ? keysOf(left) : undefined;

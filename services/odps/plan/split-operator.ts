@@ -10,7 +10,7 @@ import { splitScan, splitValues } from './split-source.ts';
 import { splitDistinct, splitLimit, splitOrder, splitRowByRow, splitWindow } from './split-unary.ts';
 import type { Splitting } from './splitting.ts';
 
-/** @param outer the distinct values of the outer query, for a correlated subquery */
+/** Recursively turns an operator into a fragment. @param outer the distinct correlated values, inside a correlated subquery */
 export function splitOperator(operator: Operator, splitting: Splitting, outer?: () => Fragment): Fragment {
   const needed = splitting.needed.get(operator)!;
   const below = (i: number): Fragment => splitOperator(operator.children[i]!, splitting, outer);

@@ -1,10 +1,10 @@
 /**
- * Cuts DuckDB's optimised plan of a query into stages, each of which several instances run.
+ * Splits DuckDB's optimised plan into stages, each run by several instances.
  *
- * The plan is read from the tables up. A *fragment* is the part of it that one stage can run, as SQL, and it grows with each operator. An operator that needs rows of
- * other instances ends it: it is stored as a stage, and the next fragment reads what that sends.
+ * The plan is walked bottom-up. A *fragment* is the SQL of the part that one stage can run, and it grows with each operator. An operator that needs
+ * rows from other instances ends it: the fragment becomes a stage, and the next fragment reads that stage's output.
  *
- * What is not known to be right in parts is never guessed. The whole query is one stage then, with the SQL as it was written.
+ * If anything is not known to be safe to distribute, the whole query becomes one stage with the original SQL.
  */
 
 import { quotedName } from '../../datasets/client.ts';
@@ -22,25 +22,25 @@ import { Stages } from './stages.ts';
 
 export interface PlannedQuery {
   sql: string;
-  /** The names of the result's columns. The plan has none. */
+  /** Result column names, which the plan lacks. */
   columns: readonly string[];
   /** The names of all tables that the SQL reads. */
   tables: readonly string[];
   tableOf(scan: Scan): Omit<ScannedTable, 'alias'> | undefined;
   partitions: number;
-  /** Of users. */
+  /** Names of user-defined functions. */
   functions?: readonly string[];
-  /** One instance gives all of the result. */
+  /** A single instance must produce the whole result. */
   hasOneEnd?: boolean;
 }
 
 export interface SplitQuery {
   stages: QueryStage[];
-  /** What runs as one instance, and why. */
+  /** Notices about the parts that run in a single instance, and why. */
   notes: string[];
 }
 
-/** @param plan what `json_serialize_plan` answered */
+/** @param plan the output of `json_serialize_plan` */
 export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
   if (query.partitions === 1) return { stages: [wholeQuery(query)], notes: [] };
   try {

@@ -10,7 +10,7 @@ import { FEW_ROWS, filtered, QUICKLY_SCANNED_ROWS } from './sizes.ts';
 import type { Splitting } from './splitting.ts';
 import { typeSql } from './type-sql.ts';
 
-/** Functions that make rows, without reading any. */
+/** Table functions that generate rows without reading any. */
 const SERIES = new Set(['generate_series', 'range']);
 
 export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: Splitting): Fragment {

@@ -92,8 +92,8 @@ export function splitDistinct(
     return madeOf([rows], operatorRows(operator, rows, columns), spread, grouped(rows.size));
   };
   if (input.spread.kind === 'whole') return here(input);
-  const { fragment, places } = withColumns(here(input, new Set(input.types.keys())), operator.distinct_targets);
-  return here(isSharedOutBy(input.spread, places) ? fragment : stages.bringTogether(fragment, places));
+  const { fragment, indexes } = withColumns(here(input, new Set(input.types.keys())), operator.distinct_targets);
+  return here(isSharedOutBy(input.spread, indexes) ? fragment : stages.bringTogether(fragment, indexes));
 }
 
 /** Each window needs all rows with the same values in the columns behind `partition by`. @param conditions of a filter directly above it */
@@ -111,8 +111,8 @@ export function splitWindow(
   const common = first.filter((key) => others.every((keys) => keys.some((other) => isSameExpression(key, other))));
   const limit = rankLimit(operator, conditions);
   const sent = limit === undefined ? input : topRanks(input, operator.expressions[0]!, limit);
-  const { fragment, places } = withColumns(sent, common);
-  if (isSharedOutBy(input.spread, places)) return here(input);
+  const { fragment, indexes } = withColumns(sent, common);
+  if (isSharedOutBy(input.spread, indexes)) return here(input);
   const together = stages.bringTogether(fragment, places);
   if (together.spread.kind === 'whole' && sent.size > FEW_ROWS) notes.add('a window function over all rows: one instance calculates it');
   return here(together);
