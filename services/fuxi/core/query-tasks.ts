@@ -13,14 +13,14 @@ export interface QueryDestination {
   overwrite?: boolean;
 }
 
-/** The stages that a stage reads, and how their rows come to it. */
+/** The stages that a stage reads, each with its kind of shuffle. */
 export function stagesRead({ reads }: QueryStage): { name: string; by: 'broadcast' | 'hash' }[] {
   const read = Object.values(reads).flatMap((each) => ('stage' in each ? [each] : []));
   const isBroadcast = (name: string): boolean => read.some(({ stage, rows }) => stage === name && rows === 'all');
   return [...new Set(read.map(({ stage }) => stage))].map((name) => ({ name, by: isBroadcast(name) ? 'broadcast' : 'hash' }));
 }
 
-/** The part of a job document that runs the stages of a query. @param path of the plan in Pangu */
+/** Builds the tasks and pipes of a job document that runs the stages of a query. `path` is the plan's path in Pangu. */
 export function queryTasks(
   { stages, partitions }: QueryPlan,
   path: string,

@@ -8,7 +8,7 @@ const QUOTE = 0x22;
 
 export type OnPair = (block: Uint8Array, keyStart: number, keyEnd: number, valueStart: number, valueEnd: number) => void;
 
-/** Quotes are removed within the block. @returns the position after the last whole record. */
+/** Calls `onPair` for each record, unquoting fields in place. @returns the position after the last complete record. */
 export function readPairs(block: Uint8Array, onPair: OnPair): number {
   for (let start = 0; ; ) {
     const keyEnd = endOfField(block, start);
@@ -36,7 +36,7 @@ function endOfField(block: Uint8Array, start: number): number {
   return at;
 }
 
-/** Moves the text of a quoted field together, from the byte after its first quote. @returns where it ends. */
+/** Unescapes a quoted field in place, starting at the byte after its opening quote. @returns the new end of the field. */
 function unquote(block: Uint8Array, start: number, end: number): number {
   if (start === end || block[start] !== QUOTE) return end;
   let to = start + 1;

@@ -9,11 +9,11 @@ import { changeGroups, createPool, type Pool, putNode, type Requester, requester
 import { expectsContainers, GRACE_MS } from './take-back.ts';
 import { whyNever, whyWaiting } from './why.ts';
 
-/** How many holders an answer names. */
+/** Maximum number of container holders listed in an explanation. */
 const HOLDERS_MAX = 5;
 const BEFORE_MAX = 20;
 
-/** All requests of a job, which are TaskMasters. */
+/** Explains each request of a job; a job has one request per TaskMaster. */
 export function explainJob(pool: Pool, workflowId: string): Explanation[] {
   const line = waitingRequesters(pool);
   return [...pool.requesters.values()]
@@ -64,7 +64,7 @@ function mostOf(counts: ReadonlyMap<Requester, number>): { taskWorkflowId: strin
     .slice(0, HOLDERS_MAX);
 }
 
-/** What happens if these requests come now, tried out on a copy. */
+/** Predicts what these requests would get, by running the scheduler on a copy of the pool. */
 export function forecast(pool: Pool, exchanges: readonly FullExchange[], nowMs: number): Forecast[] {
   const copy = copyOf(pool);
   for (const exchange of exchanges) apply(copy, { kind: 'exchange', exchange });

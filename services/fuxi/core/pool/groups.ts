@@ -1,11 +1,11 @@
 /**
- * Quota groups form a tree by their names: `research/nlp` is a part of `research`. A group can have
- * - a minimum: what it gets back from others as soon as it needs it;
+ * Quota groups form a tree by their names: `research/nlp` is a child of `research`. A group can have
+ * - a minimum, which it reclaims from other groups as soon as it needs it;
  * - a maximum;
- * - a weight, by which the groups at one place of the tree share what no minimum claims;
+ * - a weight, by which sibling groups share the resources that no minimum claims;
  * - nodes that are reserved for it.
  *
- * Jobs of a group that is not set up belong to `default`.
+ * Jobs of a group that is not configured belong to `default`.
  */
 import type { Resources } from '../../contract.ts';
 import { type Amounts, DEFAULT_GROUP, type GroupSettings } from '../../groups-contract.ts';
@@ -13,7 +13,7 @@ import type { Line } from './lines.ts';
 import { hasLabels, type Labels, type Shape } from './shapes.ts';
 import type { Requester } from './state.ts';
 
-/** Resources in thousandths, as whole numbers, so that sums are exact. */
+/** Resource amounts as integer thousandths, so that sums are exact. */
 export type Load = ReadonlyMap<string, number>;
 
 const THOUSANDTHS = 1_000;
@@ -21,31 +21,31 @@ const THOUSANDTHS = 1_000;
 const inThousandths = (amounts: Amounts = {}): Load =>
   new Map(Object.entries(amounts).map(([name, amount]) => [name, Math.round(amount * THOUSANDTHS)]));
 
-/** Amounts of resources as people read them. */
+/** Converts a load from thousandths back to normal units. */
 export const amountsOf = (load: Load): Amounts => Object.fromEntries([...load].map(([name, amount]) => [name, amount / THOUSANDTHS]));
 
 export const loadOf = ({ cpu, memoryMiB, virtual }: Resources): Load => inThousandths({ ...virtual, cpu, memoryMiB });
 
 export class Group {
   readonly name: string;
-  /** The groups from the top of the tree to this group. */
+  /** The groups from the top of the tree down to this group. */
   readonly path: readonly Group[];
   readonly settings: GroupSettings;
   /** The names of the groups in `path` that have reserved nodes. */
   readonly reserving: readonly string[];
   readonly used = new Map<string, number>();
-  /** The waiting requests of the group, by their shape. Only groups at the ends of the tree have any. */
+  /** The group's queues of waiting requests, one per shape. Only leaf groups have any. */
   readonly lines = new Map<Shape, Line>();
-  /** Requests that hold containers, in the order in which they got the first. Only at the ends of the tree. */
+  /** Requests that hold containers, in the order of their first grant. Only leaf groups have any. */
   readonly holders = new Set<Requester>();
   /**
-   * Of the groups at one place of the tree, the one with the lowest rank is served next. The rank is below 0 as long as the group has less than its minimum.
-   * Then it is the group's share of the cluster, divided by its weight.
+   * Among siblings, the group with the lowest rank is served next. The rank is negative while the group is below its minimum. Otherwise it is the
+   * group's share of the cluster, divided by its weight.
    */
   rank = 0;
   /** When the group last received a container. Among equal ranks the smallest value is next. */
   turn = 0;
-  /** A request that needs so much of the maximum that others of the group must end first. Those behind it get nothing meanwhile. */
+  /** A request that needs so much of the group's maximum that other containers must end first. Later requests get nothing meanwhile. */
   savesFor: Requester | undefined;
   readonly #min: Load;
   readonly #max: Load;
@@ -62,7 +62,7 @@ export class Group {
     this.rerank();
   }
 
-  /** `times`: how many containers of this load are added, below 0 for those that end. */
+  /** Adds `times` containers of this load to the group's usage; negative for containers that end. */
   use(load: Load, times: number): void {
     for (const [name, amount] of load) this.used.set(name, (this.used.get(name) ?? 0) + times * amount);
     this.rerank();
@@ -73,12 +73,12 @@ export class Group {
     this.rank = filled < 1 ? filled - 1 : this.shareWith();
   }
 
-  /** The group's share of the resource of which it has most. */
+  /** The group's dominant share: the largest fraction of any cluster resource that it uses. */
   get share(): number {
     return this.shareWith() * (this.settings.weight ?? 1);
   }
 
-  /** The same, divided by its weight, if it had more containers. */
+  /** The dominant share divided by the weight, assuming `times` more containers of `load`. */
   shareWith(load?: Load, times = 0): number {
     let share = 0;
     for (const [name, capacity] of this.#capacity)
@@ -86,31 +86,31 @@ export class Group {
     return share / (this.settings.weight ?? 1);
   }
 
-  /** How much of the minimum is used: 1 if one of its resources is used up. Without a minimum it is infinite. */
+  /** Fraction of the minimum in use, by its most used resource. Infinity if the group has no minimum. */
   #filled(load?: Load, times = 0): number {
     let filled = this.#min.size > 0 ? 0 : Number.POSITIVE_INFINITY;
     for (const [name, min] of this.#min) filled = Math.max(filled, ((this.used.get(name) ?? 0) + times * (load?.get(name) ?? 0)) / min);
     return filled;
   }
 
-  /** Whether the minimum covers more containers. */
+  /** Whether `times` more containers of this load stay within the group's minimum. */
   guarantees(load: Load, times = 1): boolean {
     if (this.#filled(load, times) > 1) return false;
     for (const name of this.#min.keys()) if ((load.get(name) ?? 0) > 0) return true;
     return false;
   }
 
-  /** Whether it still has its minimum with one container less. */
+  /** Whether the group still reaches its minimum with one container fewer. */
   canSpare(load: Load): boolean {
     return this.#filled(load, -1) >= 1;
   }
 
-  /** Whether the maximum allows more containers now. */
+  /** Whether `times` more containers stay within the group's maximum. */
   mayHave(load: Load, times = 1): boolean {
     return this.#allows(load, times, this.used);
   }
 
-  /** Whether the maximum allows so many containers when the group has no others. */
+  /** Whether `times` containers would fit within the maximum if the group held no others. */
   couldHave(load: Load, times = 1): boolean {
     return this.#allows(load, times, new Map());
   }
@@ -140,8 +140,8 @@ export class GroupTree {
   }
 
   /**
-   * The place of a job's requests. It is an end of the tree below the group itself, because groups with parts can have jobs of their own: they share with the
-   * parts as one more part.
+   * Returns the leaf in which a group's jobs wait. It is an implicit child `<name>/`, because a group with subgroups can have jobs of its own, which
+   * then compete with the subgroups as one more child.
    */
   placeOf(quotaGroup: string): Group {
     const name = this.settings.has(quotaGroup) ? quotaGroup : DEFAULT_GROUP;
@@ -163,7 +163,7 @@ export class GroupTree {
     return [...this.settings].flatMap(([name, settings]) => (hasNodes(settings) && hasLabels(labels, settings.nodes!) ? [name] : []));
   }
 
-  /** Nodes came (`times` 1) or went (-1). */
+  /** Adds (`times` 1) or removes (-1) the capacity of a node. */
   changeCapacity(load: Load, times: number): void {
     for (const [name, amount] of load) this.#capacity.set(name, (this.#capacity.get(name) ?? 0) + times * amount);
     for (const group of this.#groups.values()) group.rerank();
@@ -172,7 +172,7 @@ export class GroupTree {
 
 const hasNodes = ({ nodes = {} }: GroupSettings): boolean => Object.keys(nodes).length > 0;
 
-/** Containers of a group came (`times` 1) or went (-1). */
+/** Adds (`times` 1) or removes (-1) a container's load in a group and all its ancestors. */
 export function useLoad(group: Group, load: Load, times: number): void {
   for (const part of group.path) part.use(load, times);
 }
@@ -187,7 +187,7 @@ export function compareGroups(a: Group, b: Group): number {
   return ours.rank - theirs.rank || ours.turn - theirs.turn;
 }
 
-/** The first place at which the paths of two groups differ. */
+/** The depth at which the paths of two groups first differ. */
 export function splitOf(a: Group, b: Group): number {
   let split = 0;
   while (a.path[split] === b.path[split]) split++;

@@ -1,6 +1,6 @@
 /**
- * A map for hundreds of thousands of entries. A `Map` copies all its entries from time to time, which takes 20 ms for 100,000. This one consists of many
- * small maps, so that it never copies more than a small part.
+ * A sharded map for hundreds of thousands of entries. A `Map` pauses to rehash as it grows, which takes 20 ms for 100,000 entries. This one consists
+ * of many small maps, so that each rehash is short.
  */
 const PARTS = 256;
 

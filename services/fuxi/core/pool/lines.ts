@@ -1,6 +1,6 @@
 /**
- * Where requests wait. Each group has a line for each shape of request, so that only the first in each line must be looked at: if it doesn't fit, none of its line
- * fits.
+ * A line is a priority queue of waiting requests. Each group has one per shape (shapes.ts), so that only the head of each line must be checked: if it
+ * doesn't fit, no request in that line does.
  */
 import { compareGroups, type Group, type Load } from './groups.ts';
 import type { Access, Shape } from './shapes.ts';
@@ -10,27 +10,27 @@ export interface Line {
   readonly group: Group;
   readonly shape: Shape;
   readonly load: Load;
-  /** The next one first. */
+  /** Sorted by scheduling order, the next request first. */
   readonly requesters: Requester[];
 }
 
 /** How many containers a request still wants. */
 export const deficitOf = (requester: Requester): number => Math.max(0, requester.want - requester.containers.size);
 
-/** Containers that it must get at once, if any: all for a gang. */
+/** The smallest number of containers that a request can be granted: one, or all missing ones for a gang. */
 export const leastOf = (requester: Requester): number => (requester.gang ? deficitOf(requester) : 1);
 
-/** Whether a minimum covers what it wants next: that of its group, or of a group that its group is part of. */
+/** Whether the request's next grant is within the minimum of its group or of an ancestor group. */
 export const isOwed = (requester: Requester): boolean =>
   requester.group.path.some((group) => group.guarantees(requester.load, leastOf(requester)));
 
-/** The request for which its group, or one that this is part of, keeps the rest of its maximum. */
+/** Returns the earlier request, if any, for which this request's group or an ancestor is saving the rest of its maximum. */
 export const savedFor = (requester: Requester): Requester | undefined =>
   requester.group.path.find(({ savesFor }) => savesFor && savesFor !== requester && compareRequesters(savesFor, requester) < 0)?.savesFor;
 
 export const accessOf = ({ labels, group }: Requester): Access => ({ labels, reserving: group.reserving });
 
-/** Call it after each change of what a request wants or holds. */
+/** Adds the request to its line or removes it. Call after each change to what the request wants or holds. */
 export function updateLine(pool: Pool, requester: Requester): void {
   const waits = deficitOf(requester) > 0;
   if (waits && !requester.line) enterLine(pool, requester);
@@ -62,7 +62,7 @@ function insert(requesters: Requester[], requester: Requester): void {
 
 const remove = (requesters: Requester[], requester: Requester): void => void requesters.splice(requesters.indexOf(requester), 1);
 
-/** Call it before a change of what decides the place in line. */
+/** Removes the request from its line. Call before changing any field that the sort order depends on. */
 export function leaveLine(requester: Requester): void {
   const { line } = requester;
   if (!line) return;
@@ -73,7 +73,7 @@ export function leaveLine(requester: Requester): void {
   line.shape.lines--;
 }
 
-/** It got a container. Other tasks of its job are next. */
+/** Call when a request got a container. Moves it behind the other tasks of its job (round robin). */
 export function endTurn(pool: Pool, requester: Requester): void {
   const { line } = requester;
   if (line) remove(line.requesters, requester);

@@ -1,8 +1,8 @@
 /**
- * Chooses nodes for the instances of a service. They spread over the racks first and then over the nodes. What runs already stays where it is, also on a drained
- * node, unless its node leaves the cluster.
+ * Chooses nodes for the instances of a service, spreading them over racks first and then over nodes. Running instances stay where they are, even on a
+ * drained node, unless the node leaves the cluster.
  *
- * Jobs don't count: if an instance leaves no room for them, their containers are taken back (take-back.ts).
+ * Jobs are ignored: if an instance needs their resources, their containers are preempted (take-back.ts).
  */
 import type { Resources } from '../../contract.ts';
 import { fits, minus, sumOf } from './resources.ts';
@@ -11,18 +11,18 @@ import type { NodeBooks, Pool } from './state.ts';
 
 export interface ServiceRole {
   name: string;
-  /** How many instances there should be. */
+  /** Desired number of instances. */
   count: number;
   cpu: number;
   memoryMiB: number;
-  /** It has a fixed port, so a node can only run one. */
+  /** Set for a role with a fixed port, of which a node can run only one instance. */
   onePerNode: boolean;
 }
 
 /** Numbers of instances, by node and role. */
 export type InstanceCounts = Record<string, Record<string, number>>;
 
-/** The instances of a service on a node, and what they take together. */
+/** The running instances of a service on one node, and their total resources. */
 export interface PresentInstances {
   counts: Record<string, number>;
   cpu: number;
@@ -31,14 +31,14 @@ export interface PresentInstances {
 
 interface Place {
   node: NodeBooks;
-  /** What services can still get on the node. */
+  /** Resources on the node that are still available to services. */
   left: Resources;
   instances: Map<string, number>;
-  /** How often instances of the service have lately failed to start there. */
+  /** Number of recent failed starts of the service's instances on the node. */
   failedStarts: number;
 }
 
-/** `present`: by node, what runs now, perhaps of an earlier version. `missing`: by role, how many have no room. */
+/** `present`: the running instances by node, perhaps of an earlier version. Returns in `missing` how many don't fit, by role. */
 export function placeServices(
   pool: Pool,
   roles: readonly ServiceRole[],
@@ -79,7 +79,7 @@ export function placeServices(
 
 const resourcesOf = ({ cpu, memoryMiB }: Pick<Resources, 'cpu' | 'memoryMiB'>): Resources => ({ cpu, memoryMiB, virtual: {} });
 
-/** What the node has, without other services. */
+/** The node's resources minus those that other services use. */
 function leftFor({ capacity, services }: NodeBooks, present: PresentInstances | undefined): Resources {
   if (!services) return capacity;
   const { cpu = 0, memoryMiB = 0 } = present ?? {};

@@ -2,7 +2,7 @@ import type { Resources } from '../../contract.ts';
 import { minus, TOLERANCE } from './resources.ts';
 import type { PoolNode } from './state.ts';
 
-/** What a Tubo registers in Nuwa, as JSON. `attributes` has the resources of its node. */
+/** The registration of a Tubo in Nuwa, as JSON. `attributes` has the resources of its node. */
 export interface TuboRegistration {
   instance: string;
   node?: string | undefined;
@@ -13,7 +13,7 @@ export interface TuboRegistration {
 /** Attributes `virtual.<name>` are virtual resources, and `label.<name>` are labels. */
 const VIRTUAL = 'virtual.';
 const LABEL = 'label.';
-/** What the services on the node take of its resources. */
+/** Prefix of the attributes with the resources that services use on the node. */
 const SERVICES = 'services.';
 
 export function attributesOf(
@@ -31,12 +31,12 @@ export const attributesOfServices = ({ cpu, memoryMiB }: ServicesUse): Record<st
   [`${SERVICES}memoryMiB`]: memoryMiB,
 });
 
-/** What the instances of Dayu's services on a node take together. */
+/** Total resources that the instances of Dayu's services use on a node. */
 export type ServicesUse = Pick<Resources, 'cpu' | 'memoryMiB'>;
 
 /**
- * What a node has for jobs. Of each processor that services use in part, jobs use the rest, so it counts as a whole one. Otherwise a small service would keep a
- * container of one cpu from a node with one processor.
+ * The capacity that services leave for jobs. CPU is rounded up, because jobs can use the rest of a core that a service partly uses. Otherwise a small
+ * service would keep a one-cpu container off a single-core node.
  */
 export function capacityForJobs(whole: Resources, services: ServicesUse): Resources {
   const left = minus(whole, { ...services, virtual: {} });

@@ -9,7 +9,7 @@ export function fits(wanted: Resources, within: Resources): boolean {
   return true;
 }
 
-/** How many containers fit. */
+/** Number of containers of size `wanted` that fit in `within`. */
 export function countFitting(wanted: Resources, within: Resources): number {
   let count = Math.min(within.cpu / wanted.cpu, within.memoryMiB / wanted.memoryMiB);
   for (const name in wanted.virtual)
@@ -17,7 +17,7 @@ export function countFitting(wanted: Resources, within: Resources): number {
   return Math.max(0, Math.floor(count + TOLERANCE));
 }
 
-/** The resources of which `within` has too little, and how much it has. */
+/** Lists each resource for which `within` has less than `wanted`, with both amounts. */
 export function shortages(wanted: Resources, within: Resources): { dimension: string; wanted: number; has: number }[] {
   const short = (dimension: string, want: number, has: number) => (want > has + TOLERANCE ? [{ dimension, wanted: want, has }] : []);
   return [

@@ -1,7 +1,8 @@
 /**
- * Assigns free resources to waiting requests, in the order of their groups (groups.ts) and of their line (lines.ts). A request that fits on no node now is skipped,
- * so that small requests can use the gaps. But a stream of small requests must not starve a large one: after `PASSED_OVER_MAX` containers have gone to requests
- * behind it, a node is kept for it until it fits there. In the same way, a group stops giving containers to others when a request needs most of its maximum.
+ * Assigns free resources to waiting requests, in the order of their groups (groups.ts) and of their line (lines.ts). A request that fits on no node
+ * is skipped, so that small requests can backfill the gaps. But a stream of small requests must not starve a large one: after `PASSED_OVER_MAX`
+ * containers have gone to requests behind it, a node is kept for it until it fits there. Likewise, a group stops granting to other requests when one
+ * needs most of its maximum.
  */
 import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';
@@ -27,19 +28,19 @@ import { expectsContainers, takeBack } from './take-back.ts';
 export const PASSED_OVER_MAX = 16;
 /** The number of nodes that are compared for each container. */
 const NODES_COMPARED_MAX = 64;
-/** How many preferred nodes are looked at, at most, to find one with room. */
+/** Maximum number of preferred nodes that are checked for free capacity. */
 const PREFERRED_MAX = 256;
 
 /**
- * A request waits so long for a node that has its input, while others may take the rest. No node is left idle for longer. In simulations, 100 ms let up to 7 % more
- * instances read from their own node, and a longer time hardly any more.
+ * Delay scheduling: how long a request waits for a node that has its input, while other requests may take the other nodes. No node stays idle for
+ * longer. In simulations, 100 ms gave up to 7 % more local reads, and longer waits hardly any more.
  */
 export const NEAR_WAIT_MS = 100;
-/** How many requests wait at once. Those behind them take what there is, so that a decision doesn't ask all of a long line. */
+/** Maximum number of requests that wait for locality at once. The rest take any node, so a decision doesn't scan a long line. */
 const WAITING_MAX = 16;
 
 type Granted = Map<Requester, Container[]>;
-/** Requests that could have a node now, but wait for one that has their input; with the time at which they take any. */
+/** Requests that could get a node but wait for one with their input, each with the time at which it accepts any node. */
 type Waits = Map<Requester, number>;
 
 /** Changes `pool` in place. All containers that one requester gets are sent in one grant. `wakeAtMs`: when to call it again if nothing happens before. */
@@ -89,7 +90,8 @@ function useKeptNodes(pool: Pool, granted: Granted): void {
       mayHaveMore(requester) &&
       give(pool, requester, granted, (other) => keptNode(other) ?? (other.gang ? openNode(pool, other) : undefined))
     );
-    // Until all that others must give back is there, its nodes stay closed to others. Otherwise those would take what came first, and a gang would never start.
+    // Kept nodes stay closed until all preempted containers are back. Otherwise other requests would take the first ones that are freed, and a gang
+    // would never start.
     const isKept = mayHaveMore(requester) && (requester.passedOver >= PASSED_OVER_MAX || expectsContainers(pool, requester));
     for (const node of requester.kept) if (!isKept || !takesMore(node) || requester.avoid.includes(node.id)) stopKeeping(pool, node);
   }
@@ -97,7 +99,7 @@ function useKeptNodes(pool: Pool, granted: Granted): void {
 
 const keptNode = ({ kept, resources }: Requester): NodeBooks | undefined => kept.find(({ free }) => fits(resources, free));
 
-/** Opens nodes that are kept for others and have room for a request that a minimum covers. @returns whether there were any */
+/** Releases kept nodes that have capacity for a stuck request within its group's minimum. @returns whether there were any */
 function openNodesFor(pool: Pool, stuck: Iterable<Requester>): boolean {
   let opened = false;
   if (pool.keeping.size === 0) return opened;
@@ -113,7 +115,7 @@ function openNodesFor(pool: Pool, stuck: Iterable<Requester>): boolean {
   return opened;
 }
 
-/** A gang needs several nodes. Only one gang has any, because two would wait for each other forever. */
+/** Whether a starved request may keep another node. A gang may keep several, but only one gang at a time, because two could deadlock. */
 function mayKeepNode(pool: Pool, requester: Requester): boolean {
   if (requester.passedOver < PASSED_OVER_MAX * (requester.kept.length + 1)) return false;
   return requester.gang ? [...pool.keeping].every((other) => other === requester || !other.gang) : requester.kept.length === 0;
@@ -129,7 +131,7 @@ function maybeKeepNode(pool: Pool, requester: Requester): void {
 
 // ---- groups that save for a request ----
 
-/** If the first of a line needs more of a maximum than others leave, and has been passed over too often, its group gives nothing to those behind it. */
+/** If the head of a line is blocked by a group's maximum and was passed over too often, that group stops granting to later requests. */
 function maybeSave({ group, load, requesters }: Line, granted: Granted): void {
   const requester = requesters[0]!;
   const least = leastOf(requester);
@@ -139,7 +141,7 @@ function maybeSave({ group, load, requesters }: Line, granted: Granted): void {
   if (requester.passedOver >= PASSED_OVER_MAX) full.savesFor = requester;
 }
 
-/** Groups whose request has got its containers, or has gone, give to others again. */
+/** Groups stop saving once their request has its containers or has been withdrawn. */
 function stopSaving({ groups }: Pool): void {
   for (const group of groups.groups)
     if (group.savesFor && (!group.savesFor.line || group.savesFor.passedOver < PASSED_OVER_MAX)) group.savesFor = undefined;
@@ -156,7 +158,7 @@ function useOpenNodes(pool: Pool, granted: Granted, waits: Waits, nowMs: number)
     );
     const next = firstOf(open);
     if (!next) return;
-    // It avoids the nodes that have room, waits for others, or is a gang that needs more. Those behind it may fit.
+    // Skip a request that avoids the free nodes, waits for locality, or is a gang that doesn't fit. Later ones may fit.
     if (!give(pool, next.line.requesters[next.skipped]!, granted, (requester) => maybeWait(pool, requester, waits, nowMs))) next.skipped++;
   }
 }
@@ -170,7 +172,7 @@ function firstOf(open: { line: Line; skipped: number }[]): { line: Line; skipped
 
 const openNode = (pool: Pool, requester: Requester): NodeBooks | undefined => nearNode(pool, requester) ?? anyNode(pool, requester);
 
-/** Like `openNode`, but a request may wait for a near node. @returns undefined also if it waits */
+/** Like `openNode`, but the request may wait for a node with its input. @returns undefined if it waits or no node fits */
 function maybeWait(pool: Pool, requester: Requester, waits: Waits, nowMs: number): NodeBooks | undefined {
   const near = nearNode(pool, requester);
   if (near) requester.waitsSinceMs = undefined;
@@ -183,7 +185,7 @@ function maybeWait(pool: Pool, requester: Requester, waits: Waits, nowMs: number
   return node;
 }
 
-/** Whether some of its instances have their input on a node where it has no container for them. A single instance never waits. */
+/** Whether some of the request's instances prefer a node on which it has no container for them. A single instance never waits. */
 function mayWait({ nodes }: Pool, requester: Requester): boolean {
   const { preferred, prefer, want, gang } = requester;
   if (want === 1 || gang) return false;
@@ -193,19 +195,19 @@ function mayWait({ nodes }: Pool, requester: Requester): boolean {
   });
 }
 
-/** A node that more of the requester's instances prefer than it has containers there. */
+/** Finds a free node on which the requester has fewer containers than instances that prefer the node. */
 function nearNode(pool: Pool, requester: Requester): NodeBooks | undefined {
   const { avoid, prefer, preferred, line } = requester;
   if (preferred.length === 0) return undefined;
   const { shape } = line!;
-  // A full cluster has few nodes with room. An empty one has room on most of the preferred nodes.
+  // Scan the shorter list: a full cluster has few free nodes, and in an empty one most preferred nodes are free.
   const nodes = preferred.length < shape.nodes.length ? nodesOf(pool, preferred) : rotated(pool, shape.nodes, PREFERRED_MAX);
   const isNear = (node: NodeBooks) =>
     shape.hasRoom(node) && !avoid.includes(node.id) && (prefer[node.id] ?? 0) > containersOn(requester, node);
   return bestOf(nodes, isNear, isBetter);
 }
 
-/** Takes a node that is reserved for its group, then the emptiest one, then the lowest id. */
+/** Picks among all free nodes: first one reserved for the request's group, then the emptiest, then the lowest id. */
 function anyNode(pool: Pool, { avoid, line }: Requester, isIdle: (node: NodeBooks) => boolean = () => true): NodeBooks | undefined {
   return bestOf(rotated(pool, line!.shape.nodes), (node) => !avoid.includes(node.id) && isIdle(node), isBetter);
 }
@@ -217,7 +219,7 @@ function* nodesOf(pool: Pool, ids: readonly string[]): Generator<NodeBooks> {
   }
 }
 
-/** Each decision begins at another place. */
+/** Iterates over `items` cyclically, from an offset that changes with each grant. */
 function* rotated<T>({ serial }: Pool, items: readonly T[], most = items.length): Generator<T> {
   for (let i = 0; i < items.length && i < most; i++) yield items[(serial * NODES_COMPARED_MAX + i) % items.length]!;
 }
@@ -253,7 +255,7 @@ function containersOn({ key }: Requester, node: NodeBooks): number {
 const mayHaveMore = (requester: Requester): boolean =>
   deficitOf(requester) > 0 && mayGrow(requester.group, requester.load, leastOf(requester)) && !savedFor(requester);
 
-/** Gives one container, or a gang all that it wants. @returns false if there is no room for that */
+/** Grants one container, or all missing ones to a gang. @returns false if they don't fit */
 function give(pool: Pool, requester: Requester, granted: Granted, choose: (requester: Requester) => NodeBooks | undefined): boolean {
   const given: Container[] = [];
   const missing = leastOf(requester);
@@ -262,7 +264,7 @@ function give(pool: Pool, requester: Requester, granted: Granted, choose: (reque
     const node = choose(requester);
     if (!node) {
       for (const { id } of given) removeContainer(pool, pool.containers.get(id)!);
-      pool.freed.clear(); // nothing was used
+      pool.freed.clear(); // the rollback above freed nothing that was in use
       return false;
     }
     const serial = ++pool.serial;
@@ -280,7 +282,7 @@ function give(pool: Pool, requester: Requester, granted: Granted, choose: (reque
   return true;
 }
 
-/** Returns two requests of each group: the first that could have more if there were room for it, and the first that the minimum covers. */
+/** Returns up to two requests per group: the first that is blocked only by a lack of capacity, and the first within the minimum. */
 function firstOfGroups(pool: Pool): Set<Requester> {
   const firsts = new Set<Requester>();
   for (const { lines } of pool.groups.groups) {

@@ -1,6 +1,6 @@
 /**
- * Requests for the same resources on the same kind of nodes fit on the same nodes. Such a kind of request is a *shape*. Each shape knows the nodes that have
- * room for it, so a decision looks at these and not at the whole cluster.
+ * A *shape* is a class of requests with the same resources and node constraints, which therefore fit on the same nodes. Each shape indexes the nodes
+ * with free capacity for it, so a decision checks only these and not the whole cluster.
  */
 import type { Resources } from '../../contract.ts';
 import { countFitting } from './resources.ts';
@@ -8,20 +8,20 @@ import type { NodeBooks } from './state.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** Says on which nodes a request can run. */
+/** The constraints that determine on which nodes a request can run. */
 export interface Access {
   /** Labels that the node must have. */
   readonly labels: Labels;
-  /** Groups whose reserved nodes it can use. */
+  /** Groups whose reserved nodes the request can use. */
   readonly reserving: readonly string[];
 }
 
-/** New shapes read so many nodes in each decision, in about a millisecond. Until one has read all, its requests get containers on those that it has read. */
+/** Nodes that new shapes index per decision, in about a millisecond. Until a shape is complete, it uses the nodes indexed so far. */
 const NODES_READ_MAX = 1_000;
-/** Shapes that no request uses are kept up to this number, because the next job often has the same. */
+/** Unused shapes are cached up to this number, because the next job often has the same shape. */
 const SHAPES_KEPT_MAX = 200;
 
-/** Nodes in no order. Adding and removing one takes the same time, however many there are. */
+/** An unordered set of nodes with O(1) insertion and removal. */
 class NodeList {
   readonly nodes: NodeBooks[] = [];
   /** The position of each node in the list, by the node's slot. */
@@ -31,7 +31,7 @@ class NodeList {
     this.#positions[node.slot] = this.nodes.push(node) - 1;
   }
 
-  /** The last node takes the place. */
+  /** Removes a node by moving the last one into its position. */
   remove({ slot }: NodeBooks): void {
     const position = this.#positions[slot]!;
     const last = this.nodes.pop()!;
@@ -46,13 +46,13 @@ export class Shape {
   readonly access: Access;
   readonly #open = new NodeList();
   readonly #large = new NodeList();
-  /** How many containers have room on these nodes. */
+  /** Number of containers of this shape that fit in the free capacity of all nodes. */
   room = 0;
-  /** How many would fit if all nodes were idle. */
+  /** Number of containers that would fit if all nodes were idle. */
   idleRoom = 0;
-  /** Lines of waiting requests. */
+  /** Number of lines that use this shape. */
   lines = 0;
-  /** How many containers have room on each node, by the node's slot. */
+  /** Number of containers that fit on each node, by the node's slot. */
   readonly #roomOn: number[] = [];
   readonly #idleRoomOn: number[] = [];
 
@@ -61,12 +61,12 @@ export class Shape {
     this.access = access;
   }
 
-  /** Nodes that have room for at least one container. */
+  /** Nodes with free capacity for at least one container. */
   get nodes(): readonly NodeBooks[] {
     return this.#open.nodes;
   }
 
-  /** Nodes that would have room if they were idle. */
+  /** Nodes that are large enough for a container when idle. */
   get largeNodes(): readonly NodeBooks[] {
     return this.#large.nodes;
   }
@@ -77,7 +77,7 @@ export class Shape {
     return this.#roomOn[node.slot]! > 0;
   }
 
-  /** Takes note of what a node has free. */
+  /** Updates the index after a node's free resources have changed. */
   refresh(node: NodeBooks): void {
     const before = this.#roomOn[node.slot] ?? 0;
     const isUsable = (this.#idleRoomOn[node.slot] ?? 0) > 0 && isOpen(node);
@@ -89,7 +89,7 @@ export class Shape {
     else if (room === 0) this.#open.remove(node);
   }
 
-  /** Takes note of a node that is new, has another capacity, or has gone. */
+  /** Updates the index after a node was added or removed, or its capacity has changed. */
   refreshCapacity(node: NodeBooks): void {
     const usable = !node.isGone && !node.leaving && admits(node, this.access);
     const before = this.#idleRoomOn[node.slot] ?? 0;
@@ -102,9 +102,9 @@ export class Shape {
   }
 }
 
-/** Whether it can get new containers at all. */
+/** Whether the node accepts new containers at all. */
 export const takesMore = ({ isGone, leaving, problem }: NodeBooks): boolean => !isGone && !leaving && problem === undefined;
-/** Whether everybody can get containers on it. */
+/** Whether the node accepts new containers and is not kept for one request. */
 const isOpen = (node: NodeBooks): boolean => takesMore(node) && node.keptFor === undefined;
 
 export function hasLabels(labels: Labels, wanted: Labels): boolean {
@@ -112,17 +112,17 @@ export function hasLabels(labels: Labels, wanted: Labels): boolean {
   return true;
 }
 
-/** Whether the request can run there, as far as labels and reservations decide it. */
+/** Whether the node's labels and reservations allow the request. */
 export function admits({ labels = {}, owners }: NodeBooks, access: Access): boolean {
   return hasLabels(labels, access.labels) && (owners.length === 0 || owners.some((owner) => access.reserving.includes(owner)));
 }
 
 export class Shapes {
   readonly #shapes = new Map<string, Shape>();
-  /** Nodes that new shapes have not read yet. */
+  /** For each new shape, the nodes that it has not indexed yet. */
   readonly #unread = new Map<Shape, Iterator<NodeBooks>>();
 
-  /** `nodes`: all nodes, for a shape that is new. */
+  /** Returns the shape for a request, creating it if needed. `nodes` iterates over all nodes, for indexing a new shape. */
   find(resources: Resources, { labels, reserving }: Access, nodes: Iterator<NodeBooks>): Shape {
     const { cpu, memoryMiB, virtual } = resources;
     const key = JSON.stringify([cpu, memoryMiB, sorted(virtual), sorted(labels), reserving]);
@@ -135,7 +135,7 @@ export class Shapes {
     return shape;
   }
 
-  /** @returns whether there are more to read */
+  /** Indexes the next nodes for new shapes. @returns whether nodes remain */
   readNodes(): boolean {
     let read = 0;
     for (const [shape, nodes] of this.#unread)

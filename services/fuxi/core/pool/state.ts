@@ -3,7 +3,8 @@
  *
  * Invariants:
  * - a container is listed in exactly one node and exactly one requester, as the same object;
- * - containers that were granted in this epoch never exceed their node; only containers adopted from an earlier epoch can, and those that a new service leaves no room for;
+ * - containers granted in this epoch never exceed their node's capacity; only containers adopted from an earlier epoch can, and those that a new
+ *   service displaces;
  * - a requester is in a line exactly when it wants more than it holds;
  * - a requester's `sequence` and `grants`, and the pool's `serial` and `turn`, only increase.
  */
@@ -24,14 +25,14 @@ export interface PoolNode {
   rack: string;
   /** Changes whenever the node's Tubo restarts. Containers of an earlier incarnation are lost. */
   incarnation: string;
-  /** What the node has for jobs. */
+  /** Resources available to jobs. */
   capacity: Resources;
-  /** Set if services run there: what they take, and what the node has in all. */
+  /** Set if services run on the node: their resources, and in `whole` the node's total. */
   services?: ServicesUse & { whole: Resources };
   labels?: Labels;
   /** The node is being removed: its containers may finish, and no new ones are granted. @default false */
   leaving?: boolean;
-  /** Why it gets no new work at present, in the words of its Tubo. */
+  /** Why the node gets no new work, as reported by its Tubo. */
   problem?: string | undefined;
 }
 
@@ -44,23 +45,23 @@ export interface PoolContainer {
   /** Number of the grant that contained it; 0 if it was adopted. */
   grant: number;
   /**
-   * The highest is taken back first: the newest. It is 0 if the container was adopted, and below 0 if it replaces one that was killed, so that the same program is
-   * not killed again and again.
+   * Preemption order: the highest (newest) goes first. 0 if the container was adopted, and negative if it replaces a killed one, so that the same
+   * program is not killed repeatedly.
    */
   age: number;
-  /** Set when it was asked back (take-back.ts). */
+  /** Set once the container is being preempted (take-back.ts). */
   askedBack?: AskedBack;
 }
 
 interface AskedBack {
-  /** The request that needs it. Absent if a service does. */
+  /** The request that needs the container. Absent if a service needs it. */
   for?: Requester;
-  /** Set when the scheduler looks at it for the first time. */
+  /** End of the grace period. Set when the scheduler first handles the preemption. */
   killAtMs?: number;
   isKilled: boolean;
 }
 
-/** A TaskMaster. */
+/** The scheduler's record of one TaskMaster: its request and its containers. */
 export interface Requester extends TaskMasterRun {
   readonly key: string;
   sequence: number;
@@ -70,14 +71,14 @@ export interface Requester extends TaskMasterRun {
   jobStartedAtMs: number;
   resources: Resources;
   labels: Labels;
-  /** It gets all the containers that it wants at once, or none. */
+  /** Gang scheduling: the request gets all its containers at once, or none. */
   gang: boolean;
   want: number;
   avoid: readonly string[];
   prefer: Readonly<Record<string, number>>;
   /** The nodes in `prefer`. */
   preferred: readonly string[];
-  /** The same as `quotaGroup` and `resources`, as the scheduler reads them. */
+  /** `quotaGroup` and `resources` in the scheduler's internal form. */
   group: Group;
   load: Load;
   /** Number of grants sent. */
@@ -86,31 +87,32 @@ export interface Requester extends TaskMasterRun {
   replied?: { sequence: number; grant: GrantSignal };
   /** When the requester last received a container. Among the tasks of one job the smallest value is next. */
   turn: number;
-  /** Containers that went to requests behind it because it did not fit anywhere. */
+  /** Number of containers granted to later requests while this one did not fit anywhere. */
   passedOver: number;
-  /** Containers that were taken from it while their programs ran, and that it has not got back. */
+  /** Number of its containers that were killed by preemption and not yet replaced. */
   killed: number;
-  /** Nodes that are kept for it. */
+  /** Nodes that are kept for this request, and closed to all others. */
   kept: NodeBooks[];
-  /** Set while it is the first of its group and has no room: since it got or lost a container, or began to wait. */
+  /** Since when the request has been first in its group without fitting. Reset when it gets or loses a container. */
   stuckSinceMs?: number | undefined;
-  /** It has waited so long that it can take the last container of another group. */
+  /** Set once the request has waited so long that it may take the last container of another group. */
   takesTurns?: boolean;
-  /** Since when it has waited for a node that has its input, although others had room. */
+  /** Since when the request has waited for a node with its input, although other nodes were free. */
   waitsSinceMs?: number | undefined;
-  /** When the requester may ask for containers of others again. */
+  /** Earliest time at which the requester may start another preemption. */
   askAtMs: number;
-  /** Set while it looks for such containers. */
+  /** The search for containers to preempt, while one is in progress. */
   search?: Search | undefined;
-  /** Set while it waits. */
+  /** The line that the request is waiting in, if any. */
   line: Line | undefined;
   containers: Map<string, PoolContainer>;
 }
 
+/** A node with its current allocations. */
 export interface NodeBooks extends PoolNode {
-  /** The problem that its Tubo reports. `problem` can also be that it is drained. */
+  /** The problem that the node's Tubo reports. `problem` also covers a drained node. */
   reported: string | undefined;
-  /** A small number that no other node has now. */
+  /** A small index that is unique among the current nodes. */
   slot: number;
   /** Capacity minus what its containers hold. It is summed from scratch each time, so that rounding errors do not accumulate. */
   free: Resources;
@@ -120,7 +122,7 @@ export interface NodeBooks extends PoolNode {
   freedAtMs: number;
   keptFor: Requester | undefined;
   isGone: boolean;
-  /** Groups for which it is reserved. If there are none, it is for all. */
+  /** Groups for which the node is reserved. Empty if any group may use it. */
   owners: readonly string[];
   containers: Map<string, PoolContainer>;
 }
@@ -137,18 +139,18 @@ export interface Pool {
   readonly shapes: Shapes;
   /** Requests for which nodes are kept. */
   readonly keeping: Set<Requester>;
-  /** Containers that were asked back and are killed when their time is over. Others that were asked back may end by themselves. */
+  /** Preempted containers that are killed when their grace period ends. Other preempted containers may finish their batch. */
   readonly toKill: Set<PoolContainer>;
   /**
-   * Set after a start, until all running TaskMasters (`expected`, once known) have reported what they hold. Nothing is granted meanwhile.
-   * `answered` are those that have.
+   * Set after a start, until all running TaskMasters (`expected`, once known) have reported their containers. Nothing is granted meanwhile.
+   * `answered` lists those that have reported.
    */
   recovering: { expected?: Set<string>; answered: Set<string> } | undefined;
   serial: number;
   turn: number;
   /** Nodes that got a container back since the last decision. */
   readonly freed: Set<NodeBooks>;
-  /** Slots of nodes that have gone. */
+  /** Slots of removed nodes, for reuse. */
   freeSlots: number[];
 }
 
@@ -174,7 +176,7 @@ export function createPool(epoch: number): Pool {
 
 export const epochName = (pool: Pool): string => String(pool.epoch);
 
-/** The workflow run that a TaskMaster is part of. `task`: which one, if that run is a job with several. */
+/** The workflow run that a TaskMaster is part of. `task` identifies the TaskMaster if the run is a job with several. */
 export interface TaskMasterRun {
   taskWorkflowId: string;
   taskRunId: string;
@@ -215,7 +217,7 @@ export function putNode(pool: Pool, node: PoolNode): NodeBooks {
 const problemOf = ({ drained }: Pool, node: string, reported: string | undefined): string | undefined =>
   drained.has(node) ? `drained: ${drained.get(node)}` : reported;
 
-/** @returns the nodes for which it makes a difference */
+/** Replaces the set of drained nodes. @returns the nodes whose state changed */
 export function changeDrained(pool: Pool, nodes: Iterable<[string, string]>): NodeBooks[] {
   pool.drained = new Map(nodes);
   return [...pool.nodes.values()].filter((node) => {
@@ -227,7 +229,7 @@ export function changeDrained(pool: Pool, nodes: Iterable<[string, string]>): No
   });
 }
 
-/** It must have no containers any more. */
+/** Removes a node, which must have no containers left. */
 export function dropNode(pool: Pool, node: NodeBooks): void {
   assertInvariant(node.containers.size === 0, 'a node that goes has no containers');
   if (node.keptFor) stopKeeping(pool, node);
@@ -245,7 +247,7 @@ function refreshFree(pool: Pool, node: NodeBooks): void {
   pool.shapes.refresh(node);
 }
 
-/** Whether the node can be kept for the request, until it has room. A minimum has precedence over other requests. */
+/** Whether the node can be kept for the request until it fits there. A request within its group's minimum overrides one that is not. */
 export function mayBeKept(node: NodeBooks, requester: Requester): boolean {
   const { resources, avoid } = requester;
   if (!takesMore(node) || avoid.includes(node.id) || !fits(resources, node.capacity) || !admits(node, accessOf(requester))) return false;
@@ -253,7 +255,7 @@ export function mayBeKept(node: NodeBooks, requester: Requester): boolean {
   return !keptFor || (isOwed(requester) && !isOwed(keptFor));
 }
 
-/** Keeps the node for this request: no other gets containers there from now on. */
+/** Keeps the node for this request: no other request gets new containers there. */
 export function keepFor(pool: Pool, node: NodeBooks, requester: Requester): void {
   if (node.keptFor) stopKeeping(pool, node);
   node.keptFor = requester;
@@ -272,7 +274,7 @@ export function stopKeeping(pool: Pool, node: NodeBooks): void {
 
 // ---- requests ----
 
-/** Adds a request of another pool, with its containers. */
+/** Copies a request and its containers from another pool. */
 export function restoreRequester(pool: Pool, requester: Requester): void {
   const own: Requester = {
     ...requester,
@@ -294,7 +296,7 @@ export function dropRequester(pool: Pool, requester: Requester): void {
   pool.requesters.delete(requester.key);
 }
 
-/** All requests and containers keep their place in the books. */
+/** Rebuilds the group tree from new settings. All requests and containers carry over. */
 export function changeGroups(pool: Pool, settings: Iterable<[string, GroupSettings]>): void {
   for (const requester of pool.requesters.values()) leaveLine(requester);
   pool.groups = new GroupTree(settings);

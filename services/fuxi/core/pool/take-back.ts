@@ -1,14 +1,15 @@
 /**
- * Takes containers back for a request that waits although its group should have more. There are three claims:
- * - minimum: the request is within the minimum of its group. Other groups give back what they have beyond theirs. Programs that still run after `GRACE_MS` are
+ * Preemption: takes containers back for a request that waits although its group should have more. There are three claims:
+ * - minimum: the request is within its group's minimum. Other groups give back what exceeds theirs. Programs that still run after `GRACE_MS` are
  *   killed;
- * - share: the other group has more than its share by weight, and will not have less than the group of the request. Where there are fewer containers than groups,
- *   a group without any gets one after `TURN_MS`, so that they take turns;
- * - priority: in the same group, the request has a higher priority.
+ * - share: the other group exceeds its weighted share, and would not fall below the requesting group. If there are fewer containers than groups, a
+ *   group without any gets one after `TURN_MS`, so that they take turns;
+ * - priority: the request has a higher priority within the same group.
  *
- * For the last two, no program is killed: containers come back when their batch ends. So they take effect within seconds if instances are short.
+ * The last two kill no program: containers return when their batch ends, which is within seconds if instances are short.
  *
- * Nothing goes back and forth, because a group that gave a container has no claim on the one that got it. And nothing is taken back unless the request then fits.
+ * There is no thrashing, because a group that gave up a container has no claim on the group that got it. And nothing is preempted unless the request
+ * then fits.
  */
 import type { Resources } from '../../contract.ts';
 import type { PoolEffect } from './events.ts';
@@ -18,19 +19,19 @@ import { fits, minus, sumOf } from './resources.ts';
 import { admits } from './shapes.ts';
 import { keepFor, mayBeKept, type NodeBooks, type Pool, type PoolContainer, type Requester, removeContainer } from './state.ts';
 
-/** Within this time most instances end by themselves. */
+/** Grace period before a preempted program is killed. Most instances finish within it. */
 export const GRACE_MS = 5_000;
-/** A TaskMaster that has not ended its program after this time is of an older version, or has no worker. */
+/** Time after a kill request until the container counts as lost. The TaskMaster is then of an older version, or has no worker. */
 const KILL_MS = 10_000;
 const TURN_MS = 10_000;
-/** Each request asks at most this often. */
+/** Minimum interval between two preemption searches for one request. */
 const ASK_INTERVAL_MS = 1_000;
-/** About how many of the newest holders and containers of each group are considered. */
+/** Approximate number of the newest holders and containers of each group that are preemption candidates. */
 const CONSIDERED_MAX = 200;
-/** How many of them are tried in each call, in less than a millisecond. Later calls try the others. */
+/** Candidates tried per call, which takes less than a millisecond. Later calls try the rest. */
 const TRIED_MAX = 8;
 
-/** Asks for the containers in which no further instance should start. The running ones may end. */
+/** Asks back the containers on nodes that are leaving, unhealthy or reserved for other groups. Running instances may finish. */
 export function clearNodes(pool: Pool, nodes: Iterable<NodeBooks>): PoolEffect[] {
   const letters = new Letters();
   for (const node of nodes)
@@ -42,7 +43,7 @@ export function clearNodes(pool: Pool, nodes: Iterable<NodeBooks>): PoolEffect[]
   return letters.effects;
 }
 
-/** Asks for the newest containers that no longer fit, because a service was started. Services are not taken back for jobs. */
+/** Preempts the newest containers that no longer fit because a service was started. Services are never preempted for jobs. */
 export function clearForServices(pool: Pool, node: NodeBooks): PoolEffect[] {
   const letters = new Letters();
   let free = node.free;
@@ -71,7 +72,7 @@ function whyClear(node: NodeBooks, owner: Requester): string | undefined {
 
 type Claim = 'minimum' | 'share' | 'priority';
 
-/** `stuck`: requests that wait for room. */
+/** Starts and enforces preemptions. `stuck`: the requests that wait for free capacity. */
 export function takeBack(pool: Pool, stuck: Iterable<Requester>, nowMs: number): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
   const letters = new Letters();
   const wakes: number[] = [];
@@ -87,7 +88,7 @@ export function takeBack(pool: Pool, stuck: Iterable<Requester>, nowMs: number):
   return { effects: letters.effects, wakeAtMs: wakes.length > 0 ? Math.min(...wakes) : undefined };
 }
 
-/** Asks for room for as many containers as the request wants, as soon as the search for them has ended. @returns when to look again */
+/** Advances a request's search for containers, and preempts them once it is complete. @returns when to check again */
 function claim(pool: Pool, requester: Requester, nowMs: number, letters: Letters, budget: { tries: number }): number | undefined {
   if (nowMs >= requester.askAtMs) {
     if (budget.tries <= 0) return nowMs;
@@ -104,17 +105,17 @@ function claim(pool: Pool, requester: Requester, nowMs: number, letters: Letters
   return nowMs < turnAtMs ? turnAtMs : undefined;
 }
 
-/** A search for containers to take back. It can take several calls, and changes nothing. */
+/** An incremental search for containers to preempt. It can span several calls, and does not change the pool. */
 export interface Search {
   readonly trial: Trial;
   /** Containers to try, the next one last. */
   left: PoolContainer[];
   readonly chosen: PoolContainer[];
-  /** How many containers of the request have no room yet. */
+  /** Number of the request's containers for which no capacity has been found yet. */
   missing: number;
 }
 
-/** Whether others must give back containers for this request. */
+/** Whether containers are already being preempted, with a kill deadline, for this request. */
 export function expectsContainers({ toKill }: Pool, requester: Requester): boolean {
   for (const { askedBack } of toKill) if (askedBack!.for === requester) return true;
   return false;
@@ -125,7 +126,7 @@ function startSearch(pool: Pool, requester: Requester, nowMs: number): Search | 
   if (expectsContainers(pool, requester)) return undefined;
   requester.takesTurns = nowMs - (requester.stuckSinceMs ?? nowMs) >= TURN_MS;
   const trial = new Trial(pool, requester);
-  // Containers that will certainly come back count as gone.
+  // Containers with a kill deadline count as already released.
   for (const container of pool.toKill) trial.take(container);
   const left = newestClaimed(pool, requester).reverse();
   trial.pause();
@@ -145,10 +146,10 @@ function continueSearch(pool: Pool, search: Search, budget: { tries: number }): 
   trial.pause();
 }
 
-/** @returns whether there was any to ask for */
+/** Preempts the containers that a search has chosen. @returns false if it preempts none */
 function askForAll(pool: Pool, requester: Requester, { trial, chosen, missing }: Search, nowMs: number, letters: Letters): boolean {
   const containers = chosen.filter(({ id }) => pool.containers.has(id));
-  // Meanwhile another request may have asked for some of them. Then the rest may not be enough.
+  // Another request may have preempted some of them meanwhile, and the rest may then not be enough.
   if (containers.length === 0 || (requester.gang && missing > 0) || containers.some((each) => pool.toKill.has(each))) return false;
   for (const container of containers) {
     const owner = pool.requesters.get(container.requester)!;
@@ -163,14 +164,14 @@ function askForAll(pool: Pool, requester: Requester, { trial, chosen, missing }:
   return true;
 }
 
-/** Takes containers away to see what would follow. In a pause, the groups have what they really have. */
+/** Simulates preemptions by changing the groups' usage temporarily. `pause` restores the real usage, and `resume` reapplies the changes. */
 class Trial {
   readonly isMinimum: boolean;
   readonly #pool: Pool;
   readonly #requester: Requester;
   readonly #taken = new Set<PoolContainer>();
   readonly #free = new Map<NodeBooks, Resources>();
-  /** What the groups have more or less than really. */
+  /** Difference between the simulated and the real usage of each group. */
   readonly #changes = new Map<Group, Map<string, number>>();
 
   constructor(pool: Pool, requester: Requester) {
@@ -192,7 +193,7 @@ class Trial {
     this.#taken.add(container);
   }
 
-  /** Takes the newest containers until one more container of the request fits. @returns undefined if it can't */
+  /** Takes the node's newest claimable containers until one more of the request's fits. @returns undefined if that is impossible */
   makeRoom(node: NodeBooks): PoolContainer[] | undefined {
     const requester = this.#requester;
     if (!mayBeKept(node, requester)) return undefined;
@@ -238,7 +239,7 @@ function reasonOf(requester: Requester, owner: Requester, isMinimum: boolean): s
   return `the group ${group} has less than its share`;
 }
 
-/** The requests of a group wait at the end `<name>/` of the tree. */
+/** The quota group's name, without the trailing slash of the leaf `<name>/` in which its requests wait. */
 const nameOf = ({ name }: Group): string => name.slice(0, -1);
 
 function claimOn(requester: Requester, owner: Requester, load: Load): Claim | undefined {
@@ -271,7 +272,7 @@ const NOTHING: Load = new Map();
 const mayClaim = (requester: Requester, owner: Requester): boolean =>
   owner.group === requester.group || claimOn(requester, owner, NOTHING) !== undefined;
 
-/** When its time is over, the container's program is killed, and later the container counts as lost. @returns when to look again */
+/** Enforces a preemption: kills the program after the grace period, and later declares the container lost. @returns when to check again */
 function insist(pool: Pool, container: PoolContainer, nowMs: number, letters: Letters): number | undefined {
   const asked = container.askedBack!;
   const isMoot = asked.for ? deficitOf(asked.for) === 0 : fits(NO_RESOURCES, pool.nodes.get(container.node)!.free);
@@ -293,7 +294,7 @@ function insist(pool: Pool, container: PoolContainer, nowMs: number, letters: Le
   return asked.killAtMs;
 }
 
-/** One message for all containers of a TaskMaster that have the same reason. */
+/** Collects preemption signals, with one signal for all containers of a TaskMaster that have the same reason. */
 class Letters {
   readonly #effects = new Map<string, PoolEffect & { kind: 'giveBack' | 'containersLost' }>();
 

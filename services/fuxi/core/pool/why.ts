@@ -6,7 +6,7 @@ import { countFitting, fits, shortages } from './resources.ts';
 import { admits, hasLabels, type Labels, takesMore } from './shapes.ts';
 import type { NodeBooks, Pool, Requester } from './state.ts';
 
-/** How many nodes a reason names. Of a large cluster it names those that come closest. */
+/** Maximum number of nodes listed in an explanation. In a large cluster, those that come closest to fitting are listed. */
 const NODES_NAMED_MAX = 4;
 
 export interface Waiting {
@@ -59,7 +59,7 @@ const maximumOf = ({ name, settings }: Group): string =>
     .map(([dimension, value]) => amount(dimension, value))
     .join(', ')}`;
 
-/** Set if the cluster has nodes, but no idle one would be large enough, or if the maximum of the group is too small. */
+/** Explains why a request can never start: no node would fit it even when idle, or its group's maximum is too small. */
 export function whyNever(pool: Pool, requester: Requester): string | undefined {
   if (pool.recovering || pool.nodes.size === 0) return undefined;
   const { resources, labels, group, load, gang, want } = requester;
