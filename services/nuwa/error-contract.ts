@@ -20,7 +20,7 @@ export const NUWA_CODES = [
   'BadPassword', // wrong password for an existing session
   'NotLeader', // only the leader can do this; details.leader and details.address, if known
   'BadMembers', // this change of the group is not possible now; the reason says why
-  'NotHeld', // this client does not hold (or no longer holds) the lock, leadership or place at the barrier
+  'NotHeld', // this client does not hold (or no longer holds) the lock, the leadership or its entry in the barrier
 ] as const;
 export type NuwaCode = (typeof NUWA_CODES)[number];
 

@@ -23,16 +23,16 @@ export interface FounderOptions {
 }
 
 const CLAIM_TIMEOUT_MS = 2_000;
-/** Delay between two claims at a server that does not answer. If it claims here itself, it is asked again at once. */
+/** Delay before a claim is retried at a server that does not answer. If that server sends its own claim, the retry happens at once. */
 const AGAIN_MS = 250;
-/** While waiting, log this after the first interval and then at the same interval. */
+/** Interval between log warnings while servers have not answered. */
 const TELL_MS = 10_000;
 
-/** Handles the founding of a new group on this server: answers the claims of others, and makes its own. The rules are in core/founding.ts. */
+/** Bootstraps a new group on this server: answers the other servers' claims to their names, and makes its own. The rules are in core/founding.ts. */
 export class Founder {
   readonly #options: FounderOptions;
   readonly #founding: Founding;
-  /** Functions that end the delay before the next claim at a server. */
+  /** For each server, a function that cuts the retry delay short. */
   readonly #wake = new Map<ServerId, () => void>();
   /** Why there is no answer, by server. */
   readonly #problems = new Map<ServerId, string>();
@@ -42,7 +42,7 @@ export class Founder {
     this.#founding = new Founding({ id: options.id, members: this.#members });
   }
 
-  /** Describes what it is waiting for, for people. */
+  /** Human-readable list of the servers that have not answered, or undefined if none is awaited. */
   get waitsFor(): string | undefined {
     const { waitsFor } = this.#founding;
     if (waitsFor.length === 0 || this.#options.birth.mayVote) return undefined;

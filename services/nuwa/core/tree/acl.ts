@@ -29,7 +29,7 @@ function isFor({ scheme, id }: AclEntry, identities: readonly string[]): boolean
   return scheme === 'world' || identities.includes(`${scheme}:${id}`);
 }
 
-/** The reason why an ACL is invalid, as a sentence, or undefined if it is valid. */
+/** Returns why an ACL is invalid, or undefined if it is valid. */
 export function aclProblem(acl: Acl): string | undefined {
   if (acl.length === 0) return 'an ACL must have at least one entry';
   if (acl.length > ACL_ENTRIES_MAX) return `an ACL can have at most ${ACL_ENTRIES_MAX} entries`;

@@ -10,10 +10,9 @@ import type { TreeState } from './state.ts';
 import { applyTransaction } from './transaction.ts';
 
 /**
- * The only function that changes the tree. It applies the commands of one log entry, which share its index and time. An entry may have no
- * commands.
+ * The only function that changes the tree. It applies the commands of one log entry, which share its index and time. An entry may have no commands.
  * Deterministic: the same entries produce the same state, replies and events on every server. So anything that differs between servers is kept
- * elsewhere: watchers, when a session was last heard of, and the current time.
+ * elsewhere: watchers, session deadlines, and the current time.
  */
 export function applyBatch(state: TreeState, commands: readonly Command[], at: At): Applied[] {
   assertInvariant(at.index === state.index + 1, `entry ${at.index} after ${state.index}`);
@@ -49,7 +48,7 @@ function stepWrite(edit: Edit, write: Write): Reply {
   const { state } = edit;
   const session = state.sessions.get(write.session);
   if (!session) return refused(state, 'NoSession', `session ${write.session} is unknown or expired`);
-  // This request was sent before the client moved its session to another server, and gave up on it.
+  // A stale request, sent before the client moved its session to another server.
   if (write.connection !== undefined && write.connection !== session.connection)
     return refused(state, 'SessionMoved', `session ${write.session} is on another connection`);
   settle(session, write.settled);

@@ -11,7 +11,7 @@ export const NO_BYTES = new Uint8Array(0);
  */
 export type PackedBytes = string | Uint8Array;
 
-/** `null` for a node that ZooKeeper clients created without a value. Others read it as an empty one. */
+/** `null` for a node that a ZooKeeper client created without a value. Native clients read it as empty. */
 export type PackedValue = PackedBytes | null;
 
 /** Above this size, the overhead of an array is small, and a string would have to be converted at each read. */
@@ -24,7 +24,7 @@ export function packBytes(bytes: Uint8Array): PackedBytes {
   return packPart(bytes, 0, bytes.length);
 }
 
-/** The bytes from `begin` up to `end`. Does not create a view, which would cost as much as the rest. */
+/** Packs the bytes from `begin` up to `end`. Avoids creating a view, which would cost as much as the packing. */
 export function packPart(bytes: Uint8Array, begin: number, end: number): PackedBytes {
   if (end - begin > TEXT_BYTES_MAX) return new Uint8Array(bytes.subarray(begin, end));
   return begin === end ? '' : latin1Slice.call(bytes, begin, end);
@@ -37,9 +37,9 @@ export function unpackBytes(packed: PackedValue): Uint8Array {
 }
 
 /**
- * Returns a copy of the text with its own memory. In V8, a part of a text with 13 or more characters is only a view that keeps the whole text in
- * memory: a name that was cut out of a path would keep the path, and a path from a decoded batch would keep the batch. So everything that the
- * tree keeps is copied first.
+ * Returns a copy of the string with its own memory. In V8, a substring of 13 or more characters is a slice that keeps the whole string in memory: a
+ * name that was cut out of a path would keep the path, and a path from a decoded batch would keep the batch. So everything that the tree keeps is
+ * copied first.
  */
 export function ownText(text: string): string {
   if (text.length < VIEW_LENGTH_MIN) return text;

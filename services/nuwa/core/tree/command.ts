@@ -8,7 +8,7 @@ export type Command = OpenSession | CloseSession | Reap | Write;
 
 export interface OpenSession {
   kind: 'openSession';
-  /** Chosen at random by the client, so that opening it twice has no further effect. */
+  /** Chosen at random by the client, so that opening is idempotent. */
   session: string;
   ttlMs: number;
   creator: string;
@@ -50,7 +50,7 @@ export interface RequestId {
   settled: number;
   /** Identities of a ZooKeeper client, `scheme:id` each. Absent for native clients, whose ACLs are not checked. */
   identities?: string[];
-  /** The connection that it came from, for sessions that belong to one connection at a time. */
+  /** The connection that sent the request, for sessions that belong to one connection at a time. */
   connection?: number;
   /** The reply should include the node's stat. */
   wantStat?: boolean;
@@ -74,7 +74,7 @@ export interface Create {
   acl?: Acl;
 }
 
-/** Identifies the node that the caller has seen: by its version, by the revision that created it, or both. */
+/** Compare-and-set condition: the node must have this version, this creation revision, or both. */
 export interface Guard {
   version?: number;
   createRevision?: number;
@@ -145,7 +145,7 @@ export interface Refused {
   revision: number;
   /** The index of the operation of a transaction that failed, from 0. */
   operation?: number;
-  /** What the check of a Conflict found instead. */
+  /** For a Conflict, why the check failed. */
   found?: 'NoNode' | 'NodeExists' | 'BadVersion';
 }
 

@@ -8,7 +8,7 @@ import { childPath, childProblem, joinPath, lastName, parentPath, parsePath } fr
 import { refused } from './refused.ts';
 import { nodeAt, type Session, type TreeState, walk } from './state.ts';
 
-/** Makes all checks before the first change, so that a refused command creates no parents. */
+/** Creates a node. All checks come before the first change, so that a refused command creates no parents. */
 export function applyCreate(edit: Edit, session: Session, by: RequestId, command: Create): Done | Refused {
   const { state } = edit;
   const { path, value, noValue, ephemeral = false, sequential = false, replace = false, container = false, ttlMs } = command;
@@ -46,13 +46,14 @@ export function applyCreate(edit: Edit, session: Session, by: RequestId, command
   return { kind: 'done', revision: state.revision, path: fullPath, stat: by.wantStat ? statOf(node) : undefined };
 }
 
+/** Where in the tree a new node goes. */
 interface Place {
   kind: 'place';
   /** The last existing node of the path, and the names that are missing below it. */
   parent: TreeNode;
   parentPath: string;
   missing: string[];
-  /** The name that was asked for, without the counter of a sequential node. */
+  /** The requested name, without the counter of a sequential node. */
   name: string;
 }
 
@@ -86,7 +87,7 @@ function optionsProblem({ ephemeral, sequential, replace, container, ttlMs }: Cr
   return undefined;
 }
 
-/** Skips names that already exist because somebody chose them explicitly. */
+/** The name of the next sequential node. Skips names that a client has already created explicitly. */
 function nextName(prefix: string, siblings: Directory | undefined): { name: string; nextSequence: number } {
   let nextSequence = siblings?.nextSequence ?? 0;
   let name: string;

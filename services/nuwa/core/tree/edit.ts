@@ -8,10 +8,10 @@ import { isReapable } from './reap-index.ts';
 import type { Session, TreeState } from './state.ts';
 
 /**
- * The basic changes of nodes, and how to undo them. The operations (create.ts, change.ts) first make all their checks, and then change the tree
- * only through these functions. So revisions, events, counters of children, the nodes of sessions and the index for automatic deletion are
- * maintained in one place. If `undo` is set, each change adds a function that reverts it. A transaction that fails half way runs them in reverse
- * order (transaction.ts). A single operation is refused before its first change, so it needs no undo.
+ * The primitive changes of nodes, and how to undo them. The operations (create.ts, change.ts) first make all their checks, and then change the tree
+ * only through these functions. So only this file maintains revisions, events, child counters, the ephemeral nodes of sessions and the index for
+ * automatic deletion. If `undo` is set, each change adds a function that reverts it. A transaction that fails halfway runs them in reverse order
+ * (transaction.ts). A single operation is refused before its first change, so it needs no undo.
  */
 export interface Edit {
   readonly state: TreeState;
@@ -97,7 +97,7 @@ function eventOf({ rare }: TreeNode, event: NuwaEvent): TreeEvent {
   return rare?.acl === undefined ? event : { ...event, acl: rare.acl };
 }
 
-/** Changes no revision and creates no event. */
+/** Replaces a node's rarely used properties, such as its ACL. Changes no revision and creates no event. */
 export function setRare(edit: Edit, node: TreeNode, rare: Rare | undefined): void {
   const before = node.rare;
   node.rare = rare;

@@ -3,10 +3,10 @@ import type { Acl, NuwaEvent } from '../../contract.ts';
 import { isUnder } from './path.ts';
 
 /**
- * The latest changes, for watchers that reconnect. Each revision has exactly one event, so the event of a revision is found by subtraction.
- * Events beyond the limits are dropped. A watcher that asks for them is told so and reads everything again.
+ * A ring buffer of the latest changes, for watchers that reconnect. Each revision has exactly one event, so the event of a revision is found by
+ * subtraction. Events beyond the limits are dropped. A watcher that asks for them gets `Compacted` and reads everything again.
  *
- * Invariant: it has exactly the revisions from `oldestRevision` to `revision`, or none if `oldestRevision > revision`.
+ * Invariant: the ring has exactly the revisions from `oldestRevision` to `revision`, or none if `oldestRevision > revision`.
  */
 export interface RingBounds {
   eventsMax: number;

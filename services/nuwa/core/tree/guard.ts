@@ -1,7 +1,7 @@
 import type { Guard } from './command.ts';
 import type { TreeNode } from './node.ts';
 
-/** The reason why this is not the node that the caller has seen, as a sentence, or undefined. */
+/** Checks a compare-and-set condition. Returns why the node does not match it, or undefined. */
 export function guardProblem(node: TreeNode, path: string, { version, createRevision }: Guard): string | undefined {
   if (version !== undefined && node.version !== version) return `${path} has version ${node.version}, not ${version}`;
   if (createRevision !== undefined && node.createRevision !== createRevision)

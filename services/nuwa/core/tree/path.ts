@@ -1,7 +1,7 @@
 const SEGMENT_BYTES_MAX = 255;
 export const PATH_BYTES_MAX = 4_096;
 
-/** The names of a path (`[]` for the root), or the reason why it is invalid, as a sentence. */
+/** The segments of a path (`[]` for the root), or the reason why it is invalid. */
 export type ParsedPath = { segments: string[]; problem?: undefined } | { segments?: undefined; problem: string };
 
 export function parsePath(path: string): ParsedPath {
@@ -29,7 +29,7 @@ export function lastName(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
-/** The reason why a child cannot have this name, as a sentence, or undefined. The parent is known to be valid. */
+/** Returns why a child cannot have this name, or undefined. The parent is known to be valid. */
 export function childProblem(path: string, name: string): string | undefined {
   return segmentProblem(name, path.length - name.length) ?? (bytesAbove(path, PATH_BYTES_MAX) ? PATH_TOO_LONG : undefined);
 }

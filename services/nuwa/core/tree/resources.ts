@@ -29,7 +29,7 @@ function escapeGood(path: string): string {
   return escapePath(path);
 }
 
-/** The resource of a new node. The name of a sequential node includes its counter, for which any digit will do. */
+/** The resource of a new node. A sequential node's counter is not known yet, so a placeholder digit stands for it. */
 export function newNodeResource({ path, sequential }: { path: string; sequential?: boolean | undefined }, cluster: string): string {
   return pathResource({ path: sequential ? `${path}0` : path }, cluster);
 }

@@ -45,11 +45,14 @@ export type SessionRow = [
   replies: [request: number, reply: Reply][],
   password: Uint8Array | null,
   connection: number,
-  /** Absent if the session has none. */
+  /** Fingerprint of the key that opened the session, if any. */
   holder?: string,
 ];
 
-/** Replies per row, but at least one. The reply to a transaction can take some 100 KB, and a session may have a thousand replies. */
+/**
+ * Size of the replies in one row; a row has at least one. The reply to a transaction can take about 100 KB, and a session may have a thousand
+ * replies.
+ */
 const REPLIES_BYTES_MAX = 256 * 1024;
 
 /** The state must not change during the iteration. */

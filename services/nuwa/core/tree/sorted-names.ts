@@ -65,7 +65,7 @@ export class SortedNames {
  * equal.
  */
 const CHUNK_MAX = 512;
-/** Initial length of chunks, which leaves room for names in between. */
+/** Initial length of chunks, which leaves space for insertions. */
 const CHUNK_FILL = 384;
 
 /** Index of the first name in a sorted list that is not before this one. */

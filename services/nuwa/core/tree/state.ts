@@ -92,7 +92,7 @@ export function walk(state: TreeState, segments: readonly string[]): { node: Tre
 }
 
 /**
- * Finds the node at a path without parsing or checking the path, which would cost more than the search. A text that leads to a node is a valid
+ * Finds the node at a path without parsing or validating the path, which would cost more than the search. A string that leads to a node is a valid
  * path. If there is no node, `parsePath` tells whether the path is valid.
  */
 export function nodeAt(state: TreeState, path: string): TreeNode | undefined {

@@ -1,7 +1,7 @@
 import { isUnder } from './path.ts';
 
 /**
- * ZooKeeper clients find fixed content at this path, which is not stored in the tree (zookeeper/system-nodes.ts). So nobody can create nodes
+ * ZooKeeper clients find fixed content at this path, which is not stored in the tree (zookeeper/system-nodes.ts). So no client can create nodes
  * there.
  */
 export const SYSTEM_NAME = 'zookeeper';
