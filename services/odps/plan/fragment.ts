@@ -23,7 +23,7 @@ export interface StageDraft extends Pick<Fragment, 'reads' | 'named' | 'types' |
   sends?: QueryStage['sends'];
 }
 
-/** How a fragment's rows are distributed across the instances of its stage. */
+/** The distribution of a fragment's rows across the instances of its stage. */
 export type Spread =
   /**
    * Replicated: every instance has all rows. With `once`, only one instance may run the fragment, because it is non-deterministic (`limit` without an

@@ -11,7 +11,7 @@ import { rankLimit, topRanks } from './top-ranks.ts';
 
 type Of<Type> = Extract<UnaryOperator, { type: Type }>;
 
-/** They need no other row. @param needed the columns of the result that are used */
+/** Plans operators that process each row independently. @param needed the result columns that are used */
 export function splitRowByRow(
   operator: Of<'LOGICAL_PROJECTION' | 'LOGICAL_FILTER' | 'LOGICAL_UNNEST'>,
   input: Fragment,
@@ -42,7 +42,7 @@ export function splitOrder(
   return madeOf([gathered], operatorRows(operator, gathered, needed), ONCE);
 }
 
-/** The first rows of all are among the first ones of each instance. */
+/** Applies the limit in each instance first, since the overall top rows are among each instance's top rows. */
 export function splitLimit(
   operator: Of<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>,
   input: Fragment,
@@ -58,7 +58,7 @@ export function splitLimit(
   return madeOf([gathered], operatorRows(operator, gathered, needed), ONCE, rowsOf(operator, gathered.size));
 }
 
-/** @returns undefined if an instance can't know how many rows are needed of it */
+/** The limit that each instance applies locally. @returns undefined if it is not a constant row count */
 function firstOfEach(operator: Of<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>): typeof operator | undefined {
   if (operator.type === 'LOGICAL_TOP_N') return { ...operator, limit: sum(operator.limit, operator.offset), offset: 0 };
   const { limit_val: limit, offset_val: offset } = operator;
@@ -74,7 +74,7 @@ function rowsOf(operator: Of<'LOGICAL_TOP_N' | 'LOGICAL_LIMIT'>, size: number): 
 
 const MOST_ROWS = 2n ** 63n - 1n;
 
-/** A limit can be the largest number that there is. */
+/** Adds limit and offset, saturating because the limit can already be the largest BIGINT. */
 function sum(limit: number | string, offset: number | string): string {
   const rows = BigInt(limit) + BigInt(offset);
   return String(rows < MOST_ROWS ? rows : MOST_ROWS);
@@ -96,7 +96,7 @@ export function splitDistinct(
   return here(isSharedOutBy(input.spread, indexes) ? fragment : stages.bringTogether(fragment, indexes));
 }
 
-/** Each window needs all rows with the same values in the columns behind `partition by`. @param conditions of a filter directly above it */
+/** Plans a window, which needs all rows with equal `partition by` keys in one instance. @param conditions of a filter directly above it */
 export function splitWindow(
   operator: Of<'LOGICAL_WINDOW'>,
   input: Fragment,
@@ -113,7 +113,7 @@ export function splitWindow(
   const sent = limit === undefined ? input : topRanks(input, operator.expressions[0]!, limit);
   const { fragment, indexes } = withColumns(sent, common);
   if (isSharedOutBy(input.spread, indexes)) return here(input);
-  const together = stages.bringTogether(fragment, places);
+  const together = stages.bringTogether(fragment, indexes);
   if (together.spread.kind === 'whole' && sent.size > FEW_ROWS) notes.add('a window function over all rows: one instance calculates it');
   return here(together);
 }

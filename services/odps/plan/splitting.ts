@@ -4,26 +4,26 @@ import type { Scan } from './plan-format.ts';
 import type { Stages } from './stages.ts';
 
 export interface ScannedTable {
-  /** In the file that all stages read. */
+  /** The table's name in the plan file that all stages read. */
   name: string;
-  /** In the SQL of stages. */
+  /** The table's name in the stages' SQL. */
   alias: string;
-  /** The types of its columns, as DuckDB writes them. */
+  /** DuckDB types by column name. */
   types: Readonly<Record<string, string>>;
-  /** About how many there are. */
+  /** Estimated row count. */
   rows: number;
-  /** Each instance reads all of it. */
+  /** Every instance reads the whole table. */
   isSmall: boolean;
 }
 
-/** What the operators of one plan have in common. */
+/** State shared by all operators while one plan is split. */
 export interface Splitting {
   needed: NeededColumns;
   partitions: number;
   stages: Stages;
   tableOf(scan: Scan): ScannedTable | undefined;
-  /** What runs as one instance, and why. */
+  /** Notices about the parts that run in a single instance, and why. */
   notes: Set<string>;
-  /** Queries that are read several times, by their numbers in the plan. */
+  /** The fragment of each CTE, by CTE index. */
   named: Map<number, Fragment>;
 }

@@ -4,7 +4,7 @@ import type { Fragment, Spread, StageDraft } from './fragment.ts';
 import { column, type Selected, selectFrom, selectRows } from './rows.ts';
 import { FEW_ROWS } from './sizes.ts';
 
-/** The stages so far. What needs rows of other instances is stored here, and read by a later stage. */
+/** Collects a plan's stages. Each exchange ends a fragment as a stage, and returns a fragment that reads its output. */
 export class Stages {
   readonly drafts: StageDraft[] = [];
   #names = 0;
@@ -13,18 +13,18 @@ export class Stages {
     return `s${this.drafts.length + 1}`;
   }
 
-  /** @returns a name for a query within stages */
+  /** @returns a unique name for a CTE */
   newName(): string {
     return `q${++this.#names}`;
   }
 
-  /** Gives all rows to each instance that reads them. */
+  /** Sends all rows to every instance that reads them. */
   gather(fragment: Fragment): Fragment {
     if (fragment.spread.kind === 'whole' && !fragment.spread.once) return fragment;
     return readFrom(fragment.sentBy ?? this.#store(fragment), { kind: 'whole' });
   }
 
-  /** Gives rows with the same values in these columns to the same instance. @returns undefined if their types can't decide that */
+  /** Hash-partitions the rows by these columns. @returns undefined if their types can't be partition keys */
   shareOut(fragment: Fragment, keys: readonly number[]): Fragment | undefined {
     if (!keys.every((key) => canDecidePartition(fragment.types.get(key)!))) return undefined;
     const places = [...fragment.types.keys()];
@@ -34,19 +34,19 @@ export class Stages {
     return readFrom(stage, { kind: 'parts', keys: keys.map((key) => new Set([key])) });
   }
 
-  /** Brings rows with the same values in these columns together. If there are few rows, each instance gets all of them. */
+  /** Brings rows with equal keys into one instance: by a shuffle, or by a broadcast if there are few rows. */
   bringTogether(fragment: Fragment, keys: readonly number[]): Fragment {
     return (fragment.size > FEW_ROWS && keys.length > 0 ? this.shareOut(fragment, keys) : undefined) ?? this.gather(fragment);
   }
 
-  /** Makes parts of rows that each instance could have: only the first one gets them. */
+  /** Turns replicated rows into partitioned ones, by giving them all to the first instance. */
   shareWhole(fragment: Fragment): Fragment {
     const stage = this.#store(fragment);
     stage.sends = 'own';
     return readFrom(stage, { kind: 'parts' });
   }
 
-  /** Rows that are read several times. They are the same each time. */
+  /** Stores rows as a stage, so that several readers see the same rows. */
   keep(fragment: Fragment): Fragment {
     if (fragment.spread.kind === 'whole') return this.gather(fragment);
     const stage = this.#store(fragment);
@@ -66,7 +66,7 @@ export class Stages {
   }
 }
 
-/** Readers of `own` rows only need each row to be somewhere, unless the rows were shared out before. */
+/** Whether an existing stage's output may be partitioned as wanted. Readers of `own` rows accept any partitioning, unless they rely on keys. */
 function maySend({ sends, spread }: StageDraft, wanted: readonly number[]): boolean {
   if (sends === 'own') return spread.kind === 'whole' || !spread.keys;
   return sends === undefined || isDeepStrictEqual(sends, wanted);
@@ -76,9 +76,9 @@ function readFrom(stage: StageDraft, spread: Spread): Fragment {
   const { name, types, size } = stage;
   const rows = spread.kind === 'whole' ? 'all' : 'partition';
   const source = rows === 'all' ? `${name}_all` : name;
-  const sent = [...types].map(([place, type]) => ({ place, type, name: `c${place}`, sent: exchangedType(type) }));
+  const sent = [...types].map(([index, type]) => ({ index, type, name: `c${index}`, sent: exchangedType(type) }));
   const columns = sent.map(({ name, sent: type }) => ({ name, type }));
-  const received = sent.map(({ place, type, sent }): [number, Selected] => [place, castTo({ sql: column(place), type: sent }, type)]);
+  const received = sent.map(({ index, type, sent }): [number, Selected] => [index, castTo({ sql: column(index), type: sent }, type)]);
   return {
     ...selectFrom({ sql: source, types }, new Map(received)),
     spread,

@@ -1,6 +1,6 @@
 /**
- * `qualify row_number() over (…) <= n` keeps the first rows of each partition. They are among the first rows that each instance has of that partition, so instances send
- * only those. The same holds for `rank` and `dense_rank`.
+ * Top-N pushdown for `qualify row_number() over (…) <= n`: a partition's top rows are among each instance's top rows for it, so instances send only
+ * those. The same holds for `rank` and `dense_rank`.
  */
 import { type Fragment, madeOf } from './fragment.ts';
 import { widthOf } from './plan-columns.ts';
@@ -15,7 +15,7 @@ const UPPER_LIMITS = new Set(['COMPARE_EQUAL', 'COMPARE_LESSTHAN', 'COMPARE_LESS
 /** With a higher limit, too few rows are dropped to pay for ranking them twice. */
 const RANK_MAX = 1000;
 
-/** @param conditions of the filter above the window. @returns a rank above which they drop all rows, if the operator calculates nothing but that rank */
+/** @param conditions of the filter above the window. @returns the highest rank that they keep, if the operator computes only that rank */
 export function rankLimit(
   { children, expressions: [window, ...others] }: Extract<Operator, { type: 'LOGICAL_WINDOW' }>,
   conditions: readonly Expression[],
@@ -31,7 +31,7 @@ export function rankLimit(
   return limits.find((limit) => limit >= 1 && limit <= RANK_MAX);
 }
 
-/** The rows of each instance that have at most this rank there. */
+/** Keeps the rows whose rank within their own instance is at most `limit`. */
 export function topRanks(input: Fragment, window: Window, limit: number): Fragment {
   const rows = selectFrom(input, new Map(columnsOf(input, 'r')), ` qualify ${windowSql(window, column)} <= ${limit}`);
   return madeOf([input], rows, input.spread, window.partitions.length > 0 ? grouped(input.size) : Math.min(input.size, limit));

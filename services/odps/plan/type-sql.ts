@@ -48,7 +48,7 @@ export function typeSql({ id, type_info: info }: SqlType): string {
   throw new CannotSplit(`it has the type ${id}`);
 }
 
-/** Fields without a name, as `row(1, 2)` has them, can't be written in a type. */
+/** Unnamed fields, as in `row(1, 2)`, can't be written in a type. */
 export function fieldsOf({ type_info: info }: SqlType): { first: string; second: SqlType }[] {
   const fields = info?.child_types ?? [];
   if (fields.length === 0 || fields.some(({ first }) => first === '')) throw new CannotSplit('it has a struct without names');

@@ -57,7 +57,7 @@ function callSql(window: Window, column: ColumnSql): string {
 function frameSql({ start, end, start_expr: from, end_expr: to, exclude_clause: excluded, orders }: Window, column: ColumnSql): string {
   const exclusion = EXCLUSIONS[excluded];
   if (exclusion === undefined) throw new CannotSplit(`it has a window that excludes ${excluded}`);
-  // What DuckDB takes if nothing was written. Some functions allow nothing else.
+  // Omit the default frame, since some functions accept no explicit one.
   if (start === 'UNBOUNDED_PRECEDING' && end === 'CURRENT_ROW_RANGE' && exclusion === '') return '';
   const [unit = 'rows'] = [start, end].flatMap((bound) => /(ROWS|RANGE|GROUPS)$/.exec(bound)?.[0].toLowerCase() ?? []);
   return `${unit} between ${boundSql(start, from, orders, column)} and ${boundSql(end, to, orders, column)}${exclusion}`;

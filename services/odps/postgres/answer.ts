@@ -4,25 +4,25 @@ import type { Parameter } from './parameters.ts';
 import { type OutputColumn, outputColumn } from './result-values.ts';
 
 export interface RowSource {
-  /** At most `max` rows. Undefined at the end. */
+  /** Returns at most `max` rows, or undefined at the end. */
   next(max: number): Promise<DuckDBValue[][] | undefined>;
   close(): Promise<void>;
 }
 
-/** What a statement returns, whether the engine or the server itself has run it. */
+/** The result of a statement, whether the engine or the protocol server ran it. */
 export interface Answer {
   /** Empty for statements that return no rows. */
   readonly columns: readonly OutputColumn[];
   readonly rows: RowSource;
-  /** What was done, as clients are told it: `SELECT 5`. Call it after the last row. */
+  /** The command tag, such as `SELECT 5`. Call it after the last row. */
   tag(rows: number): string;
-  /** The rows are sent as a file. */
+  /** Set if the rows are sent with the COPY protocol. */
   readonly copy?: CopyOptions;
 }
 
 export interface Statement {
   readonly parameters: readonly Parameter[];
-  /** Empty for statements that return no rows, and for those that return a file. */
+  /** Empty for statements that return no rows, and for COPY. */
   readonly columns: readonly OutputColumn[];
   run(values: readonly DuckDBValue[], signal: AbortSignal): Promise<Answer>;
   close(): void;
@@ -45,7 +45,7 @@ export function rowsOf(rows: DuckDBValue[][]): RowSource {
 /** An answer without rows. */
 export const done = (tag: string): Answer => ({ columns: [], rows: rowsOf([]), tag: () => tag });
 
-/** A statement that the server runs itself. */
+/** A statement that the protocol server runs without the engine. */
 export function ownStatement(run: () => Promise<Answer>, columns: readonly OutputColumn[] = []): Statement {
   return { parameters: [], columns, run, close() {} };
 }

@@ -1,6 +1,6 @@
 import { PostgresError } from './postgres-error.ts';
 
-/** Items of arrays in the text format of Postgres: `{1,NULL,"a \"b\""}`. */
+/** Formats an array in Postgres' text format: `{1,NULL,"a \"b\""}`. */
 export function formatArray(items: readonly (string | null)[]): string {
   return `{${items.map((item) => (item === null ? 'NULL' : quoteItem(item))).join(',')}}`;
 }
@@ -10,10 +10,10 @@ function quoteItem(item: string): string {
   return plain ? item : `"${item.replace(/["\\]/g, '\\$&')}"`;
 }
 
-/** An item, quoted or not, and what comes behind it. */
+/** Matches an item, quoted or not, and the delimiter after it. */
 const ITEM = /\s*(?:"((?:[^"\\]|\\[\s\S])*)"|((?:[^{},"\\]|\\[\s\S])+))\s*([,}])/y;
 
-/** Only arrays with one dimension. */
+/** Parses Postgres' text format. Only one-dimensional arrays are supported. */
 export function parseArray(text: string): (string | null)[] {
   const trimmed = text.trim();
   if (/^\{\s*\}$/.test(trimmed)) return [];
@@ -28,11 +28,11 @@ export function parseArray(text: string): (string | null)[] {
     end = behind!;
     items.push(quoted === undefined && /^null$/i.test(bare.trim()) ? null : (quoted ?? bare.trim()).replace(/\\([\s\S])/g, '$1'));
   }
-  if (at !== trimmed.length) throw new PostgresError('invalidText', `there is text behind the array: ${trimmed.slice(at, at + 100)}`);
+  if (at !== trimmed.length) throw new PostgresError('invalidText', `there is text after the array: ${trimmed.slice(at, at + 100)}`);
   return items;
 }
 
-/** The same in the engine's text format for lists: `[1, NULL, "a \"b\""]`. */
+/** Formats a list in DuckDB's text format: `[1, NULL, "a \"b\""]`. */
 export function formatList(items: readonly (string | null)[]): string {
   return `[${items.map((item) => (item === null ? 'NULL' : `"${item.replace(/["\\]/g, '\\$&')}"`)).join(', ')}]`;
 }

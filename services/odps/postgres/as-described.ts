@@ -7,21 +7,21 @@ import type { OutputColumn } from './result-values.ts';
 const TEXT = postgresTypeOf(VARCHAR);
 
 /**
- * A client reads rows by the columns that it was told when the statement was prepared. Tables and files can have changed since.
- * @returns the answer with those columns. Errors: PostgresError, if the client would misread it.
+ * Clients decode rows by the columns described at prepare time, but tables and files may have changed since.
+ * @returns the answer with the described columns. Errors: PostgresError if the client would misread it.
  */
 export async function asDescribed(answer: Answer, described: readonly OutputColumn[]): Promise<Answer> {
   const { columns, rows, copy } = answer;
   if (copy) return answer;
   const isSame = ({ type }: OutputColumn, i: number): boolean => type === described[i]!.type;
-  // Where a parameter has no type, its column is described as text.
+  // The column of an untyped parameter is described as text, which accepts any type.
   const fits = (column: OutputColumn, i: number): boolean => isSame(column, i) || described[i]!.type === TEXT;
-  // A column that is named after a parameter can be named after what stands for it.
+  // A column name that contains a parameter (`$1`) may differ from the described one.
   const isRenamed = ({ name }: OutputColumn, i: number): boolean => name !== described[i]!.name && !/\$\d/.test(name);
   if (columns.length === described.length && columns.every(fits) && !columns.some(isRenamed))
     return { ...answer, columns: columns.map((column, i) => (isSame(column, i) ? column : asText(column))) };
   await rows.close();
-  // By these words and this routine, drivers know that they must prepare the statement again.
+  // Drivers recognise this message and routine, and prepare the statement again.
   throw new PostgresError('featureNotSupported', 'cached plan must not change result type', {
     routine: 'RevalidateCachedQuery',
     detail: 'A table has changed since the statement was prepared, or a large file has a value of another type than its samples.',

@@ -8,19 +8,19 @@ import { PostgresError } from './postgres-error.ts';
 import { checkScramProof, SCRAM, scramChallenge } from './scram.ts';
 import { writeMessage } from './server-messages.ts';
 
-/** A user, and the password that they prove to know. */
+/** A user, with the password to verify against. */
 export type FoundUser = SqlUser & { readonly secret: string };
-/** Undefined if there is no such user. */
+/** Resolves to undefined if there is no such user. */
 export type FindUser = (name: string) => Promise<FoundUser | undefined>;
 
 const MESSAGE_BYTES_MAX = 10_000;
-/** Codes of the messages about authentication. */
+/** Subtypes of the Authentication message. */
 const [SASL, SASL_CONTINUE, SASL_FINAL, OK] = [10, 11, 12, 0];
 
-/** For salts. A name has the same salt each time, whether there is such a user or not, so that clients can't find out who exists. */
+/** Key for deriving salts. Each name gets a stable salt whether or not the user exists, which prevents user enumeration. */
 const saltKey = randomBytes(32);
 
-/** Lets a client prove that it knows the password of a user. Undefined if it has disconnected. */
+/** Runs SCRAM authentication. @returns undefined if the client disconnected */
 export async function authenticate(name: string, findUser: FindUser, inbox: Inbox, outbox: Outbox): Promise<SqlUser | undefined> {
   const send = (code: number, write: () => void = () => {}): Promise<void> => {
     writeMessage(outbox, 'R', () => {

@@ -1,6 +1,6 @@
 import { PostgresError } from './postgres-error.ts';
 
-/** Reads numbers and texts as the protocol has them (big-endian). Rejects a message that is too short. */
+/** Reads the protocol's big-endian numbers and strings. Rejects a message that is too short. */
 export class ByteReader {
   readonly #bytes: Buffer;
   #at = 0;
@@ -50,7 +50,7 @@ export class ByteReader {
     return this.#bytes.subarray(at, at + length);
   }
 
-  /** Text that ends with a zero byte. */
+  /** Reads a NUL-terminated string. */
   zeroEnded(): string {
     const end = this.#bytes.indexOf(0, this.#at);
     if (end < 0) throw new PostgresError('protocolViolation', 'a text in the message has no end');
@@ -59,7 +59,7 @@ export class ByteReader {
     return text;
   }
 
-  /** A list, after the number of its items in two bytes. */
+  /** Reads a list with a two-byte count prefix. */
   list<T>(read: () => T): T[] {
     return Array.from({ length: this.uint16() }, read);
   }

@@ -1,6 +1,6 @@
 const BYTES_AT_FIRST = 1_024;
 
-/** Writes numbers and texts as the protocol has them (big-endian) into a buffer that grows. */
+/** Writes the protocol's big-endian numbers and strings into a growing buffer. */
 export class ByteWriter {
   #bytes = Buffer.allocUnsafe(BYTES_AT_FIRST);
   #length = 0;
@@ -50,30 +50,30 @@ export class ByteWriter {
   }
 
   text(value: string): void {
-    // Short texts are the most common, and three bytes are the most that UTF-8 needs for a unit of a string.
+    // Reserve the UTF-8 maximum of three bytes per UTF-16 unit instead of measuring, since most strings are short.
     const at = this.#grow(value.length * 3);
     this.#length = at + this.#bytes.write(value, at);
   }
 
-  /** Text that ends with a zero byte. One inside would end it early, so it is left out. */
+  /** Writes a NUL-terminated string. Embedded NULs are dropped, since they would end it early. */
   zeroEnded(value: string): void {
     this.text(value.includes('\0') ? value.replaceAll('\0', '') : value);
     this.int8(0);
   }
 
-  /** What `write` writes, after its length in four bytes. `own`: how many bytes the length counts for itself. */
+  /** Prefixes the output of `write` with its four-byte length. `own` is 4 if the length includes the prefix itself. */
   withLength(write: () => void, own: 0 | 4 = 0): void {
     const at = this.#grow(4);
     write();
     this.#bytes.writeInt32BE(this.#length - at - 4 + own, at);
   }
 
-  /** Forgets what was written after this length. */
+  /** Discards everything after `length`. */
   cut(length: number): void {
     this.#length = length;
   }
 
-  /** Returns what was written, and begins anew. */
+  /** Returns the written bytes and resets the writer. */
   take(): Buffer {
     const taken = this.#bytes.subarray(0, this.#length);
     this.#bytes = Buffer.allocUnsafe(BYTES_AT_FIRST);
@@ -81,7 +81,7 @@ export class ByteWriter {
     return taken;
   }
 
-  /** Makes room, and returns where it begins. */
+  /** Reserves bytes and returns their offset. */
   #grow(bytes: number): number {
     const at = this.#length;
     this.#length = at + bytes;

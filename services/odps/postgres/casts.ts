@@ -1,4 +1,4 @@
-/** Finds the casts of a statement in its tokens, in all three spellings: `x::t`, `cast(x as t)` and `t 'text'`. */
+/** Finds the casts in a statement's tokens, in all three forms: `x::t`, `cast(x as t)` and `t 'text'`. */
 import { closing } from '../core/rename-tables.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
@@ -9,13 +9,13 @@ export type Span = readonly [first: number, last: number];
 export interface Cast {
   readonly whole: Span;
   readonly operand: Span;
-  /** With its modifiers and array brackets. */
+  /** Includes the type's modifiers and array brackets. */
   readonly type: Span;
 }
 
-/** The further words of types such as `timestamp with time zone`. */
+/** Words that continue a type name, as in `timestamp with time zone`. */
 const TYPE_WORDS = new Set('precision varying with without time zone'.split(' '));
-/** These words name no function before a bracket, and no type before a text. */
+/** Keywords that are not a function name before `(`, nor a type name before a string. */
 const KEYWORDS = new Set(
   `select distinct all from where on and or not case when then else by having in is like ilike between set values limit offset
   as qualify using to escape join for both leading trailing placing similar glob`.split(/\s+/),
@@ -62,7 +62,7 @@ function typeSpan(tokens: readonly Token[], first: number): Span {
   }
 }
 
-/** The first token of the expression that ends at `last` and binds more tightly than `::`. @param casts those before it, by their last tokens */
+/** Finds the first token of the `::` operand that ends at `last`. @param casts earlier casts, by their last token */
 function operandStart(tokens: readonly Token[], last: number, casts: ReadonlyMap<number, Cast>): number {
   const cast = casts.get(last);
   if (cast) return cast.whole[0];

@@ -4,7 +4,7 @@ import type { Token } from '../core/sql-tokens.ts';
 import { is as isWord } from '../core/token-reader.ts';
 import { formatList, parseArray } from './array-text.ts';
 
-/** Types that the engine has under another name. */
+/** Postgres types that have a different name in DuckDB. */
 const TYPES: Readonly<Record<string, string>> = {
   name: 'varchar',
   char: 'varchar',
@@ -13,18 +13,18 @@ const TYPES: Readonly<Record<string, string>> = {
   xid: 'bigint',
   inet: 'varchar',
 };
-/** Postgres's types for references to the catalogue, which turn a name into its oid and back. */
+/** Postgres' object identifier types, which convert between a name and its oid. */
 export const REFERENCES = /^reg(class|type|namespace|proc|procedure|role|operator|config|dictionary)$/;
 const LOOKUPS: readonly string[] = ['regclass', 'regtype', 'regnamespace'];
-/** Functions are known by their names only. */
+/** Functions are identified by name here, not by oid. */
 const plainType = (reference: string): string => (reference.startsWith('regproc') ? 'varchar' : 'bigint');
 
-/** Functions that the engine has under another name, or whose name means something else there. */
+/** Postgres functions that have a different name in DuckDB, or whose name means something else there. */
 const OTHER_NAMES: Readonly<Record<string, string>> = { format: 'pg_format', json_build_object: 'json_object' };
 
-/** Functions that clients use like tables. */
+/** Functions that clients use in `from`. */
 const ROW_FUNCTIONS: readonly string[] = ['generate_series', 'string_to_array', 'unnest'];
-/** What can follow a table without a name of its own. */
+/** Keywords that can follow a table and are not its alias. */
 const CLAUSES: readonly string[] = [
   'where',
   'join',
@@ -45,7 +45,7 @@ const CLAUSES: readonly string[] = [
 
 const USER_WORDS: readonly string[] = ['current_user', 'session_user', 'current_role'];
 
-/** The engine would name its own user. Behind a point or `as`, these words are names of columns. */
+/** Replaces `current_user` and the like, for which DuckDB would return its own user. After a dot or `as`, they are column names. */
 export function withUser(tokens: readonly Token[], user: string): Edit[] {
   const named = tokens.filter(
     (token, at) => USER_WORDS.some((word) => isWord(token, word)) && !isWord(tokens[at - 1], '.') && !isWord(tokens[at - 1], 'as'),
@@ -54,8 +54,8 @@ export function withUser(tokens: readonly Token[], user: string): Edit[] {
 }
 
 /**
- * What Postgres's clients write about the catalogue, and the engine does not understand: the schema `pg_catalog` before names, `operator(…)`, `collate`, and
- * types such as `regclass`. `isDefined` says which views of `information_schema` there are.
+ * Rewrites Postgres syntax in catalogue queries that DuckDB doesn't understand: the `pg_catalog.` prefix, `operator(…)`, `collate`, and types such as
+ * `regclass`. `isDefined` tells which `information_schema` views exist.
  */
 export function catalogueEdits(tokens: readonly Token[], isDefined: (name: string) => boolean): Edit[] {
   const edits: Edit[] = [];
@@ -69,7 +69,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     const afterCast = is(at, '::') ? at + (is(at + 1, 'pg_catalog', '.') ? 3 : 1) : undefined;
     const type = afterCast && tokens[afterCast]?.value;
     if (is(at, 'operator', '(', 'pg_catalog', '.')) {
-      // Only the operator itself stays.
+      // Keep only the operator itself.
       replace(at, at + 3, ' ');
       at += 4;
       while (tokens[at]?.kind === 'symbol' && !is(at, ')')) at++;
@@ -88,7 +88,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     } else if (is(at, 'information_schema', '.') && isDefined(`information_schema_${tokens[at + 2]?.value}`)) {
       at = replace(at, at + 2, `information_schema_${tokens[at + 2]!.value}`);
     } else if (tokens[at]!.kind === 'string' && tokens[at]!.value.startsWith('{') && is(at + 1, '::') && is(at + 3, '[')) {
-      // Texts of arrays have other brackets in the engine.
+      // DuckDB's list literals use square brackets.
       at = replace(at, at, quoted(formatList(parseArray(tokens[at]!.value))));
     } else if (ROW_FUNCTIONS.includes(tokens[at]!.value) && is(at + 1, '(') && isTable(at)) {
       nameColumn(at + 1);
@@ -107,7 +107,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
   }
   return edits;
 
-  /** The engine can't compare with any item of a column. The left side is a value or a name such as `a.b`. */
+  /** Rewrites `x = any(list)` to `is_item(x, list)`, since DuckDB lacks it for a list column. `x` is a value or a name such as `a.b`. */
   function searchList(at: number): number {
     let first = at - 1;
     while (is(first - 1, '.')) first -= 2;
@@ -120,7 +120,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     return tokens[at]?.kind === 'string' || tokens[at]?.kind === 'parameter';
   }
 
-  /** Where the bracket that opens here closes. */
+  /** Index of the matching closing parenthesis. */
   function closing(open: number): number {
     let at = open;
     for (let depth = 0; at < tokens.length - 1; at++) {
@@ -130,7 +130,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     return at;
   }
 
-  /** Whether what stands here is behind `from`, and not behind `select`. */
+  /** Whether the token is in a `from` clause rather than a select list. */
   function isTable(at: number): boolean {
     for (let depth = 0, before = at - 1; before >= 0 && depth <= 0; before--) {
       if (is(before, ')')) depth--;
@@ -140,7 +140,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     return false;
   }
 
-  /** `from generate_series(1, 2) as i` also calls the column `i`, which the engine must be told: `as i(i)`. */
+  /** In Postgres, `from generate_series(1, 2) as i` also names the column `i`. DuckDB needs `as i(i)`. */
   function nameColumn(open: number): void {
     const at = closing(open);
     const alias = tokens[at + (is(at + 1, 'as') ? 2 : 1)];
@@ -148,7 +148,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     edits.push({ start: alias.end, end: alias.end, text: `(${alias.value})` });
   }
 
-  /** In a list of columns, the engine's function is a single value with a list. */
+  /** In a select list, DuckDB's `generate_series` returns one list instead of rows, so it is unnested. */
   function unnestSeries(at: number): number {
     const { start } = tokens[at]!;
     const { end } = tokens[closing(at + 1)]!;
@@ -156,14 +156,14 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     return at + 1;
   }
 
-  /** The engine compares a pattern with the whole text. */
+  /** DuckDB's `~` matches the whole string, so the pattern is padded to match a substring. */
   function matchPart(at: number): number {
     const { start, end } = tokens[at + 1]!;
     edits.push({ start, end: start, text: "('(?s:.*(?:' || " }, { start: end, end, text: " || ').*)')" });
     return at + 2;
   }
 
-  /** `cast(… as regclass)`: what is cast can be a name or a number. */
+  /** Resolves the operand of `cast(… as regclass)`, which can be a name or an oid. */
   function lookUpCast(as: number, type: string): void {
     let open = as - 1;
     for (let depth = 1; open >= 0; open--) {
@@ -175,7 +175,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     edits.push({ start, end: start, text: `to_${type}(` }, { start: end, end, text: ') ' });
   }
 
-  /** `'t'::regclass` is looked up. Whatever else is cast keeps its number. */
+  /** Resolves `'t'::regclass` by name. Any other operand keeps its numeric value. */
   function castReference(at: number, typeAt: number, type: string): number {
     const before = tokens[at - 1];
     if (before?.kind === 'string' && type === 'regproc')

@@ -1,11 +1,11 @@
-/** Decides whether a query is about the catalogue. What it reads decides: a column or an alias may have any name. */
+/** Decides whether a query targets the Postgres catalogue, by what it reads. Column names and aliases are ignored. */
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import { REFERENCES } from './catalogue-edits.ts';
 import { type TableUse, tablesRead } from './tables-read.ts';
 
 const SCHEMAS: readonly string[] = ['pg_catalog', 'information_schema'];
-/** Functions that are called without brackets. */
+/** Functions that are called without parentheses. */
 const SESSION_VALUE = /^(current|session)_(user|role|catalog|schema)$/;
 
 const isOfCatalogue = ({ schema, name }: TableUse): boolean => (schema === undefined ? name.startsWith('pg_') : SCHEMAS.includes(schema));
@@ -19,7 +19,7 @@ export const usesCatalogue = (tokens: readonly Token[]): boolean =>
   tablesRead(tokens).some(isOfCatalogue) || tokens.some((_, at) => isCatalogueName(tokens, at));
 
 /**
- * Whether the catalogue answers a statement: a query that reads no table or file of a user, and needs something that only the catalogue has.
+ * Whether the emulated catalogue should answer: the query reads no user table or file, and needs something that only the catalogue has.
  * @param isFunction whether the catalogue defines a function of this name
  */
 export function isCatalogueQuery(tokens: readonly Token[], isFunction: (name: string) => boolean): boolean {

@@ -3,11 +3,11 @@ import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import { POSTGRES_TYPES } from './postgres-types.ts';
 
 /**
- * Postgres's catalogue, as far as clients ask for it when they connect or list tables: views over three tables, and macros. They are made in a
- * DuckDB of its own, and only those that a statement names. Names without a schema find them before DuckDB's own.
+ * Emulates the parts of Postgres' catalogue that clients query when they connect or list tables, as views and macros over three tables. They are
+ * created on demand in a separate DuckDB, where they shadow DuckDB's own for unqualified names.
  */
 
-/** How Postgres names types in messages to people. */
+/** Postgres' display names for types. */
 const LONG_NAMES: Readonly<Record<string, string>> = {
   bool: 'boolean',
   int2: 'smallint',
@@ -30,16 +30,16 @@ const typeRows = POSTGRES_TYPES.map(({ oid, name, bytes, arrayOid, category, ite
   return `(${[oid, quoted(name), bytes, item?.oid ?? 0, arrayOid, quoted(category)].join(', ')})`;
 });
 
-/** Filled with what the engine has. The views are made of them. */
+/** The base tables of the views, filled with the engine's tables, columns and schemas. */
 export const OWN_TABLES = `create table own_tables
     (oid bigint, schema varchar, name varchar, columns integer, rows bigint, bytes bigint, owner varchar, comment varchar, is_view boolean, is_writable boolean);
   create table own_columns (relation bigint, name varchar, number integer, type bigint, modifier integer, comment varchar);
   create table own_schemas (oid bigint, name varchar, owner varchar)`;
 const DEFAULT_SCHEMA_OID = 2200;
 
-/** Numbers of tables of the catalogue itself, which clients look up to find comments. */
+/** Oids of the catalogue's own tables, which clients look up to find comments. */
 const CATALOGUES = { pg_type: 1247, pg_proc: 1255, pg_class: 1259, pg_database: 1262, pg_constraint: 2606, pg_namespace: 2615 } as const;
-/** The function that reads arrays. Npgsql knows them by it. */
+/** Oid of `array_recv`, by which Npgsql recognises array types. */
 const ARRAY_RECV = 2400;
 
 const VIEWS: Readonly<Record<string, string>> = {
@@ -103,7 +103,10 @@ const VIEWS: Readonly<Record<string, string>> = {
     from own_columns c join own_tables t on t.oid = c.relation join pg_type on pg_type.oid = c.type`,
 };
 
-/** What the engine has nothing of. Columns that end with `oid`, `id`, `num` or `relid` are numbers, names with `?` are flags, and `[]` marks lists of numbers. */
+/**
+ * Catalogue tables that are always empty, with their columns. A name that ends in `id` or `#` is a number, `?` marks a boolean, and `[]` a list of
+ * numbers.
+ */
 const EMPTY: Readonly<Record<string, string>> = {
   pg_attrdef: 'oid adrelid adnum# adbin adsrc',
   pg_index: `indexrelid indrelid indnatts# indnkeyatts# indisunique? indisprimary? indisexclusion? indimmediate? indisclustered? indisvalid? indcheckxmin? indisready?
@@ -174,43 +177,43 @@ function emptyView(columns: string): string {
   return `select ${selected.join(', ')} where false`;
 }
 
-/** Bodies of functions that take the number or name of a table as `relation`. */
+/** Macro bodies for functions whose `relation` argument is a table's oid or name. */
 const SIZE = '(select coalesce(min(bytes), 0)::bigint from own_tables t where t.oid = to_regclass(relation))';
 const MAY_USE = `(lower(privilege) = 'select' or (select coalesce(bool_or(is_writable), false) from own_tables t where t.oid = to_regclass(relation)))`;
 const COMMENT = '(select min(t.comment) from own_tables t where t.oid = object_oid)';
 
-/** What follows the name: arguments and body. */
+/** The parameters and body of each macro, by name. */
 const MACROS: Readonly<Record<string, string>> = {
   format_type: `(type_oid, modifier) as case when type_oid is not null then coalesce(map {${typeNames.join(', ')}}[type_oid::integer], '???') ||
     case when type_oid = 1700 and modifier > 4 then '(' || ((modifier - 4) >> 16) || ',' || ((modifier - 4) & 65535) || ')' else '' end end`,
-  // Each gets a name, or the oid itself.
+  // The `to_reg…` macros accept a name or an oid.
   to_regclass: `(given) as coalesce(try_cast(given as bigint),
     (select min(oid) from own_tables where name = last_name(given::varchar) and schema = schema_in(given::varchar)),
     map {${Object.entries(CATALOGUES).map(([name, oid]) => `'${name}': ${oid}`)}}[last_name(given::varchar)])`,
-  // Of `"public"."a.b"`, that is `a.b`.
+  // The last part of a qualified name: `a.b` for `"public"."a.b"`.
   last_name: `(path) as replace(trim(regexp_extract(path, '("([^"]|"")*"|[^."]*)$'), '"'), '""', '"')`,
   schema_in: `(path) as coalesce(nullif(last_name(regexp_replace(path, '\\.?("([^"]|"")*"|[^."]*)$', '')), ''), '${DEFAULT_SCHEMA}')`,
-  // The numbers of other roles only have to differ.
+  // The oids of other roles only need to be distinct.
   role_of: '(role) as if(role = current_user, 10, 16384 + (hash(role) % 1000000000)::bigint)',
   to_regtype: `(given) as coalesce(try_cast(given as bigint),
     (select min(t.oid) from pg_type t where t.typname = given::varchar or format_type(t.oid, null) = given::varchar))`,
   to_regnamespace: `(given) as coalesce(try_cast(given as bigint), (select min(n.oid) from pg_namespace n where n.nspname = given::varchar))`,
-  // A function can't change settings here. asyncpg calls it to switch off `jit`, which is off already.
+  // Settings can't be changed by a function here. asyncpg calls it to turn off `jit`, which is already off.
   set_config: `(setting, new_value, is_local) as case when current_setting(setting) = new_value then new_value
     else error('set_config can''t change a setting here: use set or set local') end`,
   is_item: '(item, list) as coalesce(list_contains(list, item), false)',
-  // The catalogue has no keys whose columns it could number.
+  // Clients use it to number the columns of keys, and there are none.
   information_schema__pg_expandarray: '(list) as {x: null::bigint, n: null::bigint}',
   array_lower: '(list, dimension) as case when len(list) > 0 then 1 end',
   array_upper: '(list, dimension) as case when len(list) > 0 then len(list) end',
-  // The engine's function of the name `format` has other marks.
+  // DuckDB's own `format` uses different placeholders.
   pg_format: `(pattern, a) as format_part(pattern, 1, a) || format_part(pattern, 2, ''),
     (pattern, a, b) as format_part(pattern, 1, a) || format_part(pattern, 2, b) || format_part(pattern, 3, '')`,
   format_part: `(pattern, place, given) as coalesce(string_split_regex(pattern, '%[sI]')[place], '') ||
     if(regexp_extract_all(pattern, '%[sI]')[place] = '%I', quote_ident(given), given)`,
   quote_ident: `(name) as case when regexp_full_match(name, '[a-z_][a-z0-9_$]*') then name else '"' || replace(name, '"', '""') || '"' end`,
   parse_ident: `(name) as string_split(replace(name, '"', ''), '.')`,
-  // As a table. The engine has the function that returns a list.
+  // The table form. DuckDB already has the scalar function that returns a list.
   string_to_array: '(given, separator) as table select string_split(given, separator) as list',
   pg_get_userbyid: '(role) as (select min(rolname) from pg_roles r where r.oid = role)',
   pg_table_is_visible: `(relation) as not list_contains((select coalesce(list(t.oid), []) from own_tables t where t.schema <> '${DEFAULT_SCHEMA}'), relation)`,
@@ -263,12 +266,12 @@ export interface CatalogueFacts {
   readonly settings: readonly (readonly [name: string, value: string])[];
 }
 
-/** The statements that make all this, by name. */
+/** The statements that create all views and macros, by name. */
 export function catalogueDefinitions({ user, database, version, settings }: CatalogueFacts): Map<string, string> {
   const role = `() as ${quoted(user)}`;
   const settingRows = settings.map(([name, value]) => `(${quoted(name)}, ${quoted(value)})`).join(', ');
   const settingMap = settings.map(([name, value]) => `${quoted(name.toLowerCase())}: ${quoted(value)}`).join(', ');
-  // A view would be refused where clients use it, in the arguments of functions that return tables.
+  // A map instead of a view, because DuckDB refuses subqueries in the arguments of table functions, where clients use it.
   const settingOf = `map {${settingMap}}[lower(given)]`;
   const macros = {
     ...MACROS,

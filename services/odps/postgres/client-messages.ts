@@ -1,11 +1,11 @@
 import { ByteReader } from './byte-reader.ts';
 import { PostgresError } from './postgres-error.ts';
 
-/** 0: text, 1: binary. An empty list: all text. One item: for all columns. */
+/** Format codes: 0 is text, 1 is binary. An empty list means all text, and a single item applies to all columns. */
 export type Formats = readonly number[];
 export type Named = 'statement' | 'portal';
 
-/** What a client sends after its start-up (chapter "Message Formats" in the manual of Postgres). */
+/** Messages that a client sends after startup (see "Message Formats" in the Postgres manual). */
 export type ClientMessage =
   | { readonly kind: 'query'; readonly sql: string }
   | { readonly kind: 'parse'; readonly name: string; readonly sql: string; readonly types: readonly number[] }
@@ -22,7 +22,7 @@ export type ClientMessage =
   | { readonly kind: 'password'; readonly body: Buffer }
   | { readonly kind: 'flush' | 'sync' | 'terminate' | 'copy' };
 
-/** `type` is the letter that a message begins with. */
+/** `type` is the message's type byte. */
 export function readClientMessage(type: string, body: Buffer): ClientMessage {
   const reader = new ByteReader(body);
   const message = readFields(type, reader);

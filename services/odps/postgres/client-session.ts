@@ -19,7 +19,7 @@ import { SessionCatalogue } from './session-catalogue.ts';
 import type { SessionSettings } from './session-settings.ts';
 import { TransactionBlock } from './transaction-block.ts';
 
-/** The code of an error that says so. */
+/** The SQLSTATE undefined_table. */
 const UNKNOWN_TABLE = '42P01';
 const OIDS = postgresType('_oid');
 
@@ -34,7 +34,7 @@ export interface ClientSessionOptions {
   warn(error: PostgresError, severity?: 'WARNING' | 'NOTICE'): void;
 }
 
-/** Runs the statements of one client: its own are transactions, cursors and settings, the others go to the engine. */
+/** Runs the statements of one client. It handles transactions, cursors and settings itself, and passes the rest to the engine. */
 export class ClientSession {
   readonly #options: ClientSessionOptions;
   readonly #catalogue: SessionCatalogue;
@@ -59,7 +59,7 @@ export class ClientSession {
     return { ...statement, run };
   }
 
-  /** Comes before a statement is prepared, and before each of its runs. */
+  /** Checks the transaction state before a statement is prepared, and before each run. */
   async #admit({ kind }: Command): Promise<void> {
     if (this.transaction.status === 'E' && !['commit', 'rollback', 'rollback to'].includes(kind))
       throw new PostgresError('failedTransaction', 'current transaction is aborted, commands ignored until end of transaction block');
@@ -87,19 +87,19 @@ export class ClientSession {
     }
   }
 
-  /** Cursors are portals too: clients ask for their columns by name. */
+  /** Cursors are also portals, so clients can describe them by name. */
   cursorColumns(name: string): Answer['columns'] {
     return this.#cursors.get(name).answer.columns;
   }
 
-  /** Ends the queries of cursors, and rolls back an open transaction. */
+  /** Closes the cursors and rolls back an open transaction. */
   async close(): Promise<void> {
     await this.#cursors.closeAll();
     await this.#catalogue.close();
     await this.#options.engine.close();
   }
 
-  /** `edits`: what the server itself changes in the text. */
+  /** `edits` are the server's own rewrites of the text. */
   async #prepareQuery(text: Omit<StatementText, 'edits'>, edits: readonly Edit[] = []): Promise<Statement> {
     if (this.#catalogue.knows(text.tokens)) {
       try {
@@ -115,7 +115,7 @@ export class ClientSession {
   }
 
   #toStatement(prepared: EngineStatement, tokens: readonly Token[]): Statement {
-    // asyncpg looks up each type of array that it meets, and must know that of the answer: other numbers than oids would send it round in circles.
+    // Report `…oids` columns as `oid[]`. asyncpg introspects each unknown array type, so any other type would make it recurse forever.
     const isAboutTypes = readsCatalogueTable(tokens, 'pg_type');
     const toOutput = (column: ResultColumn): OutputColumn =>
       isAboutTypes && /oids$/.test(column.name) ? outputColumn(column, OIDS) : outputColumn(column);
@@ -154,7 +154,7 @@ export class ClientSession {
     return { ...statement, columns: [], run };
   }
 
-  /** Returns what was done. */
+  /** Runs a command that returns no rows. @returns its command tag */
   async #run(command: Exclude<Command, { kind: 'engine' | 'copy' | 'declare' | 'fetch' | 'show' }>): Promise<string> {
     const { transaction } = this;
     switch (command.kind) {
