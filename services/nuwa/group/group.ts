@@ -23,13 +23,13 @@ import { type Answered, type Lives, type Ready, Waiting } from './waiting.ts';
 
 /** Two election timeouts: by then, a group that is able to elect a leader has done so. */
 const CUT_OFF_TICKS = 2 * MEMBER_TIMING.electionTicks;
-/** The client of a shorter session cannot wait for a server that rests. */
+/** A session with a shorter TTL keeps the server ticking at full rate, because its client cannot wait for batched ticks (ticker.ts). */
 const RESTFUL_TTL_MS = 4_000;
 
 /**
- * Connects a member (core/member) to real sockets and files. It works in turns. Everything that arrives in one turn of the event loop, from
- * peers, clients, the disk and the clock, is collected and passed to the member. Then all results are carried out together: one disk write, one
- * call per peer, then the replies to clients. So the busier the server, the more changes share one log entry, one sync and one call.
+ * Connects a member (core/member) to real sockets and files. It works in turns. Everything that arrives in one turn of the event loop, from peers,
+ * clients, the disk and the clock, is collected and passed to the member. Then all effects are carried out together: one disk write, one call per
+ * peer, then the replies to clients. So the busier the server, the more changes share one log entry, one sync and one call.
  *
  * This class makes no decisions about the protocol. Messages, writes and ticks may be late or missing; the member is designed for that.
  */
@@ -49,7 +49,7 @@ export class Group implements NuwaGroup {
   readonly #ticker = new Ticker(() => this.#queueTurn());
   readonly #leaving = new AbortController();
   #links: Links | undefined;
-  /** Why this server no longer takes part, as a code and as text for people. */
+  /** Why this server does not take part in its group, as a code and as a message. */
   #down: Down | undefined = 'starting';
   #whyDown: string | undefined;
   #stopped: Promise<void> | undefined;
@@ -59,7 +59,7 @@ export class Group implements NuwaGroup {
   #commands: Command[] = [];
   #answered: Answered[] = [];
   #readers: Ready[] = [];
-  /** Sessions whose clients were heard of since the last tick. */
+  /** Sessions whose clients were active since the last tick. */
   readonly #touched = new Set<string>();
   readonly #afterWrite = new AfterWrite();
   #configShown: object | undefined;
@@ -125,7 +125,7 @@ export class Group implements NuwaGroup {
     return this.#member.status().config;
   }
 
-  /** Whether no other server's copy counts. */
+  /** Whether the group has no other voter. */
   get alone(): boolean {
     return this.config.members.every(({ id, role }) => id === this.id || role === 'learner');
   }
@@ -166,7 +166,7 @@ export class Group implements NuwaGroup {
     this.#ticker.start();
   }
 
-  /** Runs for leader. */
+  /** Starts an election. */
   campaign(): void {
     this.#happen({ kind: 'campaign' });
   }
@@ -175,7 +175,7 @@ export class Group implements NuwaGroup {
     return this.#onTick.add(listener);
   }
 
-  /** Stops taking part. Pending requests are told that their result is unknown. */
+  /** Stops taking part in the group. Pending requests end with an unknown result. */
   stop(): Promise<void> {
     return (this.#stopped ??= this.#stop());
   }
@@ -309,7 +309,10 @@ export class Group implements NuwaGroup {
     this.snapshots.maybeMake();
   }
 
-  /** A group is quiet while it has a leader, and only reads and keeps sessions alive. */
+  /**
+   * The number of ticks to step before the turn's events. Ticks are batched while the group is idle: it has a leader, and only reads and keep-alives
+   * arrive.
+   */
   #ticksBefore(happened: readonly MemberEvent[]): number {
     const { leader } = this.#member;
     if (leader === undefined || this.#commands.length > 0 || happened.some(({ kind }) => kind !== 'receive' && kind !== 'keepAlive'))
@@ -388,13 +391,16 @@ export class Group implements NuwaGroup {
     tell();
   }
 
-  /** What it told its peers before stays valid. From now on it sends nothing, so that another server soon becomes the leader if this one was. */
+  /**
+   * Leaves the group after a disk failure. Earlier messages to peers stay valid. The server sends nothing more, so that another one soon becomes the
+   * leader if this one was.
+   */
   #becomeUnwritable(error: unknown): void {
     this.#options.log.fatal({ err: error, appliedIndex: this.state.index }, 'nuwa.log.unwritable');
     this.#leave('unwritable', messageOf(error));
   }
 
-  /** Called when these are not the files that the group knows this server by. It no longer takes part. */
+  /** Leaves the group for good, because this server's files are not those that the group knows under its name. */
   refuse(why: string): void {
     this.#options.log.fatal({ why }, 'nuwa.refused');
     this.#leave('refused', why);

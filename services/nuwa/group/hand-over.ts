@@ -4,7 +4,7 @@ import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import type { Group } from './group.ts';
 
-/** More than it takes to bring a follower up to date. After that, the others elect a leader by themselves. */
+/** Longer than it takes to bring a follower up to date. After that, the other servers elect a leader by themselves. */
 const HAND_OVER_MS_MAX = 1_000;
 
 /**
@@ -20,7 +20,7 @@ export async function handOver(group: Group, clock: Clock, log: Logger): Promise
     .sort((a, b) => b.matchIndex - a.matchIndex);
   if (!best) return;
   const enough = new AbortController();
-  // When the whole group stops, that follower may be gone before it leads.
+  // When the whole group stops, the target may stop before it takes over.
   const forget = group.onTick(() => {
     if (!group.reaches(best.id)) enough.abort();
   });

@@ -1,4 +1,3 @@
-/** A list of listeners. */
 export class Listeners<Told> {
   readonly #listeners = new Set<(told: Told) => void>();
 

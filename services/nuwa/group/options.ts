@@ -4,7 +4,6 @@ import type { Identity } from '../../kuafu/guard-contract.ts';
 import type { Member } from '../core/member/member.ts';
 import type { Storage } from '../log/port.ts';
 
-/** What a Group needs. */
 export interface GroupOptions {
   cluster: string;
   member: Member;

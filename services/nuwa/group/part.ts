@@ -4,7 +4,7 @@ import type { Voting } from './voting.ts';
 /** Why a server does not take part in its group. `unwritable` and `refused` are permanent. */
 export type Down = 'starting' | 'stopped' | 'unwritable' | 'refused';
 
-/** These are not the files that the group knows this server by. A restart does not change that. */
+/** The group refuses this server, because its files are not those that the group knows under its name. A restart does not help. */
 export class Refused extends Error {
   override readonly name = 'Refused';
 }

@@ -15,7 +15,7 @@ export interface SnapshotsOptions {
   /** The last applied index. */
   appliedIndex: () => number;
   onMade: (mark: SnapshotMark) => void;
-  /** The disk is held until the listener releases it. */
+  /** Called with disk writes blocked (`Disk.hold`); the listener must release them. */
   onFetched: (loaded: LoadedSnapshot) => void;
   onFetchFailed: () => void;
 }
@@ -50,7 +50,7 @@ export class Snapshots {
     this.#options = options;
   }
 
-  /** Current problems, for people. */
+  /** Human-readable descriptions of current problems. */
   get problems(): string[] {
     const problems: string[] = [];
     if (this.#notMade !== undefined) problems.push(`making a snapshot failed ${this.failures} times: ${this.#notMade}`);

@@ -2,14 +2,14 @@ import { messageOf } from '../../base/errors.ts';
 import type { Founder } from './founding.ts';
 import type { Group } from './group.ts';
 
-/** Interval at which the first server of a group runs for leader while there is none. Shorter than the election timeout of the others. */
+/** Interval at which the first server of a group campaigns while there is no leader. Shorter than the election timeout of the others. */
 const CAMPAIGN_TICKS = 4;
-/** It gives up after this many ticks. This is only meant for the start of a group; if it has no leader by then, there is another problem. */
+/** Eager campaigning stops after this many ticks. It is only meant for the start of a group; a group without a leader by then has another problem. */
 const CAMPAIGN_TICKS_MAX = 2_400;
 
 /**
- * The first server of a group runs for leader as soon as it starts, and again while there is no leader. So a new or restarted group does not have
- * to wait for an election timeout. If there is a living leader, its followers refuse (section 4.2.3) and nothing happens.
+ * The first server of a group campaigns as soon as it starts, and again while there is no leader. So a new or restarted group does not have to wait
+ * for an election timeout. If there is a live leader, its followers refuse (Raft dissertation, section 4.2.3) and nothing happens.
  */
 export function campaignWhileLeaderless(group: Group): void {
   const first = group.config.members.find(({ role }) => role === 'voter');
@@ -24,8 +24,8 @@ export function campaignWhileLeaderless(group: Group): void {
 }
 
 /**
- * Finds out whether a server with new files may take part (core/founding.ts). Rejects with FilesLost if one of the servers that answer now
- * refuses it. If others are not running yet, this returns, and the server takes part or is refused when they have answered.
+ * Finds out whether a server with new files may join its group (core/founding.ts). Rejects with FilesLost if a running server refuses it. If some are
+ * not running yet, this returns, and the server joins or is refused once they have answered.
  */
 export async function beginGroup(founder: Founder, group: Group, takePart: () => void, signal: AbortSignal): Promise<void> {
   let firstAsked = (): void => {};

@@ -1,16 +1,16 @@
 import { REST_TICKS, RESTED_TICKS_MAX, TICK_MS } from '../core/member/settings.ts';
 
-/** After something has happened, single ticks come for an election timeout and a half. */
+/** After activity, ticks come singly for one and a half election timeouts. */
 const AWAKE_MS = 1_500;
 
 /**
- * Says when a member gets its ticks. Waking up costs far more than a tick, so a server of a quiet group gets several at once:
+ * Schedules a member's ticks. Waking up costs far more than a tick, so a server of an idle group gets ticks in batches:
  *
  * - A leader sleeps for REST_TICKS, and then sends one round of heartbeats.
- * - A follower takes its ticks when these arrive, and sleeps a little longer than the leader. If they are late, it gets single ticks. So it runs for leader as soon as
- *   it would without resting, and not at the same moment as the others.
+ * - A follower takes its ticks when the heartbeats arrive, and sleeps a little longer than the leader. If they are late, it gets single ticks. So it
+ *   campaigns as early as it would without batching, and not at the same time as the other followers.
  *
- * It never gives more ticks than it meant to sleep. If this process was suspended, the others were not silent.
+ * A batch never has more ticks than the planned sleep: if this process was suspended, its peers were not silent.
  */
 export class Ticker {
   readonly #onDue: () => void;
@@ -36,13 +36,13 @@ export class Ticker {
     clearTimeout(this.#timer);
   }
 
-  /** Call this when time must be exact for a while. @returns whether it rests, and needs a `take` to stop that */
+  /** Switches to single ticks for AWAKE_MS. @returns whether a batch is planned, which the next `take` cuts short */
   wake(): boolean {
     this.#awakeUntilMs = this.#nowMs() + AWAKE_MS;
     return this.#planned > 1;
   }
 
-  /** Call this in each turn. `isFollowing`: the turn has a message of the leader. @returns the ticks that come before the events of the turn */
+  /** Call this in each turn. `isFollowing`: the turn has a message from the leader. @returns the number of ticks to step before the turn's events */
   take({ isLeader, isFollowing }: { isLeader: boolean; isFollowing: boolean }): number {
     const nowMs = this.#nowMs();
     const isAwake = nowMs < this.#awakeUntilMs;

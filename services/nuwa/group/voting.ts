@@ -11,8 +11,8 @@ export class Voting {
   readonly #birth: Birth;
   readonly #log: Logger;
   /**
-   * A server that believes this one is a voter. This is reported, but does not stop the server, because the other one may have missed that this
-   * server was removed and added again.
+   * A peer that believes this server is a voter. This is reported, but does not stop the server, because the peer may have missed that it was removed
+   * and added again.
    */
   #mistakenBy: ServerId | undefined;
 
@@ -22,7 +22,7 @@ export class Voting {
     this.#log = options.log;
   }
 
-  /** Filters messages from a peer. `voter`: whether the peer believes that this server is a voter. */
+  /** Drops a peer's election messages while this server may not vote. `voter`: whether the peer believes that this server is a voter. */
   heard(from: ServerId, messages: readonly PeerMessage[], voter: boolean): readonly PeerMessage[] {
     if (this.#birth.mayVote) return messages;
     if (voter && this.#mistakenBy === undefined) this.#log.error({ by: from, problem: this.#mistaken(from) }, 'nuwa.mistaken');

@@ -6,7 +6,7 @@ export type Answered = (reply: Reply | undefined) => void;
 export type Ready = (ok: boolean) => void;
 export type Lives = (lives: boolean | undefined) => void;
 
-/** Clients that wait for a result of this server's member, by the ids that the member uses. Each gets exactly one reply. */
+/** Pending client requests on this server, by the ids that its member uses. Each gets exactly one reply. */
 export class Waiting {
   #nextId: WaitId = 1;
   readonly #changes = new Map<WaitId, { answered: Answered; sinceMs: number }>();
@@ -15,7 +15,7 @@ export class Waiting {
   readonly #keepAlives = new Map<WaitId, Lives>();
   readonly #orders = new Map<WaitId, (problem: string | undefined, lost: boolean) => void>();
 
-  /** @returns the id of the first one; the following ids count up from it */
+  /** Registers pending changes. @returns the id of the first; the following ids count up from it */
   changes(answered: readonly Answered[], sinceMs: number): WaitId {
     const firstId = this.#nextId;
     this.#nextId += answered.length;

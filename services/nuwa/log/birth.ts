@@ -7,7 +7,7 @@ import type { FileSystem } from './file-system.ts';
 import { BIRTH, type Listing, writeAll, writeAside } from './files.ts';
 import { Reached } from './reached.ts';
 
-/** Contents of the file `birth`; core/founding.ts explains its purpose. */
+/** Contents of the file `birth`. A birth is the random id of one incarnation of a server's files; core/founding.ts explains its purpose. */
 export interface BirthRecord {
   readonly id: string;
   /** Never changes back to false. */
@@ -16,7 +16,7 @@ export interface BirthRecord {
   readonly births: Readonly<Record<ServerId, string>>;
 }
 
-/** The birth of this server. What it returns is on disk. */
+/** The birth of this server. Its getters return only durable state. */
 export class Birth {
   #record: BirthRecord;
   readonly #save: (record: BirthRecord) => Promise<void>;
@@ -74,14 +74,14 @@ export async function openBirth(
   return record;
 }
 
-/** Which files that belong to this birth were lost, if any. */
+/** Describes the files that must exist with this birth but are missing, if any. */
 export function lostOf({ mayVote }: BirthRecord, { holds, reached }: { holds: boolean; reached: number }): string | undefined {
   if (!mayVote) return undefined;
   if (!holds) return 'its snapshot and log are missing';
   return reached > 0 ? undefined : 'its file reached-… is missing, so the end of the log may be lost';
 }
 
-/** The same check when the birth itself is missing. Servers of older versions have neither birth nor reached-…, but always a log. */
+/** Like `missingFiles`, for when the birth file itself is missing. Servers of older versions have neither birth nor reached-…, but always a log. */
 export function lostBeside({ segments, snapshots, reached }: Pick<Listing, 'segments' | 'snapshots' | 'reached'>): string | undefined {
   if (reached > 0) return 'it is missing, although its log exists';
   if (segments.length > 0 || snapshots.length === 0) return undefined;

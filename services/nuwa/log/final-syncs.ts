@@ -1,8 +1,8 @@
 import type { FileSystem, OpenFile } from './file-system.ts';
 
 /**
- * Wraps a file system and reports every failed sync of any file or directory. A system may discard data that it could not write, and report that
- * only once. So a later successful sync proves nothing about the lost data, and nothing more must be written here after a failure.
+ * Wraps a file system and reports every failed fsync of a file or directory. The kernel may discard data that it could not write, and report that
+ * only once. So a later successful sync proves nothing about the lost data, and nothing more must be written after a failure.
  */
 export function withFinalSyncs(files: FileSystem, onFailed: (error: unknown) => void): FileSystem {
   const telling = (sync: Promise<void>): Promise<void> =>

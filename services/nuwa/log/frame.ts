@@ -39,7 +39,6 @@ export function saltOf(file: Buffer, kind: string): Buffer | undefined {
   return file.subarray(KIND_BYTES, CHECKED_BYTES);
 }
 
-/** Builds a frame. */
 export function frameOf(payload: Uint8Array, salt: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
   frame.writeUInt32BE(FRAME_MAGIC, 0);

@@ -6,7 +6,7 @@ import type { SnapshotMark } from '../core/raft/types.ts';
 import { runSnapshotter, type SnapshotOrder } from '../snapshotter/run.ts';
 import { type FileSystem, nodeFiles } from './file-system.ts';
 
-/** What a storage needs from its environment. */
+/** The file system, directory lock and snapshot process that a storage uses. Tests replace them. */
 export interface StorageHost {
   files: FileSystem;
   /** Locks the directory for this process. @returns a function that releases it */

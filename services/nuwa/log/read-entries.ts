@@ -9,8 +9,8 @@ import { decodeRecords } from './record.ts';
 /**
  * Yields the valid entries of closed segments one by one, so that a large log need not be in memory.
  *
- * An entry invalidates earlier entries with the same or a higher index. So it is only known at the end which entries are valid. Therefore
- * everything is read twice: first to find the few places where the index went back, then for the entries.
+ * An entry invalidates earlier entries with the same or a higher index, so it is only known at the end which entries are valid. Therefore everything
+ * is read twice: first to find the few truncations, where the index went back, then for the entries.
  */
 export async function* readEntries(
   dir: string,
@@ -34,7 +34,7 @@ export async function* readEntries(
   }
 }
 
-/** The places where the index went back, with the lowest index written from there on. Earlier entries from that index on are invalid. */
+/** The positions at which the index went back, each with the lowest index written from there on. Earlier entries from that index on are invalid. */
 async function stepsBack(files: FileSystem, dir: string, segments: readonly number[]): Promise<{ place: number; indexMin: number }[]> {
   const steps: { place: number; indexMin: number }[] = [];
   let place = 0;

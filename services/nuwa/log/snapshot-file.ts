@@ -33,10 +33,10 @@ const END = 5;
 export interface SnapshotHead {
   mark: SnapshotMark;
   revision: number;
-  /** See TreeState. */
+  /** See `TreeState.restored`. */
   restored?: true;
   sessions: number;
-  /** Including the root. */
+  /** Number of nodes, including the root. */
   nodes: number;
   events: number;
 }
@@ -62,7 +62,7 @@ export async function writeSnapshot(
   });
 }
 
-/** Throws LogDamage at the first problem, like the other functions here. */
+/** Loads a snapshot file. Throws LogDamage at the first problem, like the other functions here. */
 export async function loadSnapshot(path: string, files: FileSystem = nodeFiles): Promise<LoadedSnapshot> {
   let restorer!: SnapshotRestorer;
   const events: NuwaEvent[] = [];
