@@ -27,7 +27,7 @@ export function directoryOf(address: string): string {
   try {
     return fileURLToPath(address);
   } catch (cause) {
-    throw new BackupError('BadStore', `${address} is not a directory on this machine`, { cause });
+    throw new BackupError('BadStore', `${address} is not a directory on this host`, { cause });
   }
 }
 

@@ -73,7 +73,7 @@ export interface NodeProgress {
   /** An estimate of what remains to be moved. */
   replicasLeft: number;
   bytesLeft: number;
-  /** What the node is waiting for, or what a person has to do. */
+  /** What the node is waiting for, or what an operator has to do. */
   message?: string;
 }
 
@@ -82,7 +82,7 @@ export interface NodesProgress {
   kind: 'expand' | 'shrink';
   phase: NodesPhase;
   nodes: Record<string, NodeProgress>;
-  /** Absent: the cluster's setting for healing. */
+  /** Rate limit for moving replicas. Absent: the cluster's limit for re-replication. */
   bytesPerSecond?: number;
   /** The reason for the outcome. */
   reason?: string;
@@ -109,7 +109,7 @@ export interface NodesResult {
 
 // ---- types of their activities ----
 
-/** Who starts and stops the roles of nodes: the cluster's launcher, or a person. */
+/** Who starts and stops the roles of nodes: the cluster's launcher, or an operator. */
 export type NodeKeeper = 'launcher' | 'manual';
 
 export interface ShrinkFacts {
@@ -128,6 +128,7 @@ export interface MoveStep {
   waiting: string;
 }
 
+/** The result of one step of re-replication: replicas `made`, chunks `left`, and the reason for the last failure. */
 export interface MendStep {
   made: number;
   left: number;

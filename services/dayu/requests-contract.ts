@@ -1,7 +1,6 @@
 /**
- * Requests that routers have sent to instances which have left the list since. An agent ends an instance when no router waits for its answers any more.
- *
- * A router has one node in Nuwa for each such instance, as long as it waits.
+ * Connection draining: while a router has requests in flight to a deregistered instance, it keeps a Nuwa node below this path. An agent stops the
+ * instance once no such node is left.
  */
 export const REQUESTS_PATH = '/dayu/requests';
 
@@ -10,5 +9,5 @@ interface Address {
   readonly port: number;
 }
 
-/** The beginning of the names of an instance's nodes. The rest of each name tells the routers apart. */
+/** Name prefix of the Nuwa nodes for one instance. The rest of the name identifies the router. */
 export const requestsOf = ({ host, port }: Address): string => `${host}:${port},`;

@@ -8,7 +8,7 @@ export const dayuMasterRole = {
   guards: 'dayu',
   rights: (at) => [
     { resource: at('pangu'), operations: ['read', 'write'] },
-    // It asks the agents how busy their instances are.
+    // The master queries the agents for the load of their instances.
     { resource: at('dayu'), operations: ['read', 'peer'] },
   ],
   load: async () => (await import('./master/server.ts')).start,

@@ -21,11 +21,11 @@ import type { Sealed } from './data-contract.ts';
 /**
  * The database tables of Dayu's master. Invariants:
  *
- *  1. Releases and versions of a configuration never change; new ones are added.
- *  2. Configuration versions of an application are consecutive. Version 0 has no values and no row; it exists from the first release on.
- *  3. At most one rollout of an application is `running`. The partial unique index enforces this and serves as the lock.
- *  4. A row of `placements` equals the newest row of `placement_history` for its application and node. If the node should run nothing, it has no row.
- *  5. Placements are changed only while the row of their application is locked.
+ * 1. Releases and versions of a configuration never change; new ones are added.
+ * 2. Configuration versions of an application are consecutive. Version 0 has no values and no row; it exists from the first release on.
+ * 3. At most one rollout of an application is `running`. The partial unique index enforces this and serves as the lock.
+ * 4. A row of `placements` equals the newest row of `placement_history` for its application and node. A node that should run nothing has no row.
+ * 5. Placements are changed only while the row of their application is locked.
  */
 export const dayu = pgSchema('dayu');
 
@@ -36,7 +36,7 @@ export const applications = dayu.table('applications', {
   name: text('name').primaryKey(),
   /** How many instances of each role the cluster should run. Null: as the release says. */
   scale: jsonb('scale').$type<Instances>(),
-  /** Rules by role that change the scale. */
+  /** Autoscaling rules by role. */
   scaling: jsonb('scaling').$type<Record<string, unknown>>(),
   createdAt: time('created_at').notNull().defaultNow(),
 });

@@ -1,4 +1,4 @@
-/** While a cluster is upgraded, a node in Nuwa says so. Nothing is then moved away from a node that is missing, because the upgrade restarts every node. */
+/** Nuwa marker that exists during a cluster upgrade. The upgrade restarts every node, so nothing is moved off a missing node meanwhile. */
 import { systemClock } from '../base/clock.ts';
 import { unless } from '../base/errors.ts';
 import { silentLogger } from '../base/log.ts';
@@ -6,7 +6,7 @@ import { startLoop } from '../base/loop.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 
 const UPGRADE_PATH = '/dayu/upgrade';
-/** The mark has a TTL and no session, which could expire while Nuwa is restarted. A killed upgrade leaves it for this long. */
+/** The marker has a TTL instead of a session, which could expire while Nuwa restarts. It outlives a killed upgrade by this long. */
 const TTL_MS = 120_000;
 
 export async function isUpgrading(nuwa: Pick<NuwaClient, 'get'>): Promise<boolean> {

@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../base/database.ts';
 import type { BucketUsage } from './contract.ts';
 
-/** All buckets by name, with what is in them. */
+/** All buckets with their object count and size, sorted by name. */
 export async function bucketsWithUsage(db: Queryable): Promise<BucketUsage[]> {
   return await rows<BucketUsage>(
     db,

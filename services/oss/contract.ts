@@ -9,10 +9,10 @@ export { type AccessKey, type KeyPair, keyPairSchema } from '../access-keys/cont
 /**
  * The administration of object storage: access keys, and buckets with their quotas. Objects themselves are only reached through S3.
  *
- * The rights of access keys are on `oss://<cluster>/<bucket>/<key>`. Whoever makes, narrows or revokes a key needs `admin` on these resources.
+ * The rights of access keys are on `oss://<cluster>/<bucket>/<key>`. Creating, narrowing or revoking a key needs `admin` on these resources.
  */
 export const OSS_CODES = [
-  ...ACCESS_KEY_CODES, // InvalidName: also of a bucket
+  ...ACCESS_KEY_CODES, // InvalidName also applies to buckets
   'NoSuchBucket',
   'BucketExists',
   'BucketNotEmpty',
@@ -34,7 +34,7 @@ export const bucketSchema = z.object({
   owner: z.string(),
   createdAtMs: z.number(),
   versioning: z.enum(['off', 'enabled', 'suspended']),
-  /** All versions count. */
+  /** `objects` and `bytes` include all versions. */
   objects: z.number(),
   bytes: z.number(),
   objectsMax: limit,
@@ -47,7 +47,7 @@ const ofBucket = ({ bucket }: { bucket: string }, cluster: string): string => re
 export const ossService = defineService(OSS_SERVICE, {
   errors: OssError,
   methods: {
-    /** Those that the caller may read, by name. */
+    /** Lists the buckets that the caller may read, sorted by name. */
     buckets: idempotentMethod({
       response: z.object({ buckets: z.array(bucketSchema) }),
       access: 'identified',
@@ -62,7 +62,7 @@ export const ossService = defineService(OSS_SERVICE, {
       request: z.object({ bucket: bucketName }),
       access: { operation: 'admin', on: ofBucket },
     }),
-    /** Limits that are not given stay. Errors: NoSuchBucket. */
+    /** Omitted limits are unchanged. Errors: NoSuchBucket. */
     setQuota: idempotentMethod({
       request: z.object({ bucket: bucketName, bytesMax: limit.optional(), objectsMax: limit.optional() }),
       access: { operation: 'admin', on: ofBucket },
@@ -74,7 +74,7 @@ export const ossService = defineService(OSS_SERVICE, {
       response: keyPairSchema,
       access: { operation: 'admin', on: (request) => request.capabilities.map(({ resource }) => resource) },
     }),
-    /** Those that the caller could revoke, the newest first. */
+    /** Lists the keys that the caller may revoke, newest first. */
     keys: idempotentMethod({ response: z.object({ keys: z.array(accessKeySchema) }), access: 'identified' }),
     /** Errors: UnknownAccessKey, InvalidRights (it would get more rights). */
     narrowKey: idempotentMethod({

@@ -45,7 +45,7 @@ export function shrinkProblems({ nodes }: Shrink, facts: ClusterFacts, holder?: 
         message: `${id} has an instance of the database ${name}; move it first: feitian rds set ${name} --leave ${id}`,
       });
     for (const { name } of (facts.machines ?? []).filter(({ node }) => node === id))
-      problems.push({ path: `nodes[${i}]`, message: `${id} runs the machine ${name}; move it first: feitian ecs migrate ${name}` });
+      problems.push({ path: `nodes[${i}]`, message: `${id} runs the guest ${name}; move it first: feitian ecs migrate ${name}` });
   });
   const left = servers.filter(({ node, up, draining }) => up && !draining && !nodes.includes(node)).length;
   if (left < 1) problems.push({ path: 'nodes', message: 'no node that is up would be left' });

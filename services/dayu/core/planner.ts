@@ -111,7 +111,7 @@ function assignedNodes({ application, targets, partly }: Rollout, { nodes, place
   const isWhole = placements.every(({ node }) => nodes.some(({ id }) => id === node));
   if (without.length > 0 && ((isWhole && !partly) || Object.keys(assignment).length === 0)) {
     const counts = without.map(([role, count]) => `${count} of ${role}`).join(' and ');
-    throw new DayuError('NoRoom', `no node has room for ${counts}; see "resources" in the package, and: feitian fuxi nodes`);
+    throw new DayuError('NoRoom', `no node has capacity for ${counts}; see "resources" in the package, and: feitian fuxi nodes`);
   }
   return sorted(nodes.filter(({ id }) => assignment[id]));
 }

@@ -1,4 +1,4 @@
-/** What an application should run. It follows from the table of rollouts, so it outlasts the loss of every placement. */
+/** Derives the desired release of an application from the table of rollouts, so that it survives the loss of every placement. */
 import { and, desc, eq, gte, inArray, like, not, or, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import { type Application, type Desired, NOT_REMOVED } from '../contract.ts';
@@ -6,7 +6,7 @@ import { AUTOMATIC_ID, AUTOMATIC_USER } from '../core/automatic-rollouts.ts';
 import { isRemovalUnfinished } from '../core/instances.ts';
 import { rollouts } from '../tables.ts';
 
-/** Rollouts that have deployed their release. */
+/** SQL condition for rollouts that have deployed their release. */
 export const succeeded = and(inArray(rollouts.state, ['done', 'unchanged']), sql`${rollouts.document}->>'stop' is null`)!;
 const removal = or(eq(rollouts.state, 'removed'), and(eq(rollouts.state, 'failed'), like(rollouts.reason, `${NOT_REMOVED}%`)))!;
 const automatic = and(eq(rollouts.user, AUTOMATIC_USER), sql`${rollouts.workflowId} ~ ${AUTOMATIC_ID.source}`)!;
@@ -17,7 +17,7 @@ const automatic = and(eq(rollouts.user, AUTOMATIC_USER), sql`${rollouts.workflow
  */
 export async function desiredOf(db: Queryable, application: Application): Promise<Desired | undefined> {
   const { placements, releases, rollout } = application;
-  // Databases and machines have records of their own, and their workflows remove their placements.
+  // RDS databases and ECS guests have their own records, and their workflows remove their placements.
   if (placements.length === 0 && Object.values(releases[0]?.descriptor.roles ?? {}).some(({ builtIn }) => builtIn)) return undefined;
   const [last] = await db
     .select({
@@ -35,7 +35,7 @@ export async function desiredOf(db: Queryable, application: Application): Promis
   return kept && !isRemovalUnfinished(rollout) ? { version: kept.version, configuration: kept.configuration } : undefined;
 }
 
-/** Whether the cluster was restored from a backup, and nobody has started the application since. */
+/** Whether the cluster was restored from a backup and the application has not been started since. */
 export async function isHeld(db: Queryable, { application, releases }: Application, restoredAtMs: number | undefined): Promise<boolean> {
   if (restoredAtMs === undefined || releases.every(({ createdAtMs }) => createdAtMs >= restoredAtMs)) return false;
   const started = await db

@@ -17,7 +17,7 @@ import { setDomains } from './ops/set-domains.ts';
 import { setScaling } from './ops/set-scaling.ts';
 import { split } from './ops/split.ts';
 
-/** `onChange`: an application may have fewer instances than it should now. */
+/** The master's RPC handlers. `onChange` is called when an application may have become short of instances. */
 export function masterHandlers(
   context: MasterContext,
   { onRule = () => {}, onChange = () => {} } = {},

@@ -1,9 +1,9 @@
 import type { Application, Instance } from '../contract.ts';
 
-/** More often, the ticks of the clock would show. */
+/** Over shorter intervals, the granularity of CPU clock ticks would distort the load. */
 const MEASURE_MS_MIN = 1_500;
 
-/** How busy the processors of one role are, from what the agents say about its instances. */
+/** Measures the CPU load of one role from the CPU times that the agents report for its instances. */
 export class ProcessorLoad {
   readonly #ask: (node: string) => Promise<Instance[]>;
   #last: { atMs: number; seconds: Map<string, number>; load: number | undefined } | undefined;
@@ -12,7 +12,7 @@ export class ProcessorLoad {
     this.#ask = ask;
   }
 
-  /** Returns the load of all instances together, in percent of what one of them takes. Undefined at first, or if an agent does not say it. */
+  /** The total load of all instances, in percent of one instance's `resources.cpu`. Undefined at first, or if an agent does not report. */
   async of({ application, placements, releases }: Application, role: string, nowMs: number): Promise<number | undefined> {
     const last = this.#last;
     if (last && nowMs - last.atMs < MEASURE_MS_MIN) return last.load;

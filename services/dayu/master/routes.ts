@@ -2,7 +2,7 @@ import { hasCode, unless } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { CLOSED_PORTS_PATH, type ClosedPort, closedPortSchema, ROUTES_PATH, type RouterPorts, type Shares } from '../contract.ts';
 
-/** What the routers must know of the applications, in Nuwa. They follow it. */
+/** Reads and writes the applications' routing settings in Nuwa, which the routers watch. */
 export class Routes {
   readonly #nuwa: Pick<NuwaClient, 'get' | 'list' | 'create' | 'set' | 'delete'>;
 
@@ -14,17 +14,17 @@ export class Routes {
     return await this.#read(application, 'shares');
   }
 
-  /** Undefined: requests are no longer split. */
+  /** Undefined ends the traffic split. */
   async setShares(application: string, shares: Shares | undefined): Promise<void> {
     await this.#write(application, 'shares', shares);
   }
 
-  /** The roles that are scaled by their requests. The routers report those. */
+  /** Sets the roles that are scaled by their requests, so that the routers report their load. */
   async setScaled(application: string, roles: readonly string[]): Promise<void> {
     await this.#write(application, 'scaled', roles.length > 0 ? roles : undefined);
   }
 
-  /** Host names of the application's own. */
+  /** The application's custom host names. */
   async domains(application: string): Promise<string[]> {
     return (await this.#read(application, 'domains')) ?? [];
   }
@@ -64,7 +64,7 @@ export class Routes {
     if (!data) return void (await this.#nuwa.delete(path).catch(unless('NoNode')));
     const value = Buffer.from(JSON.stringify(data));
     const isThere = await this.#nuwa.set(path, value).then(() => true, unless('NoNode'));
-    // Another master may create it at the same moment, and is then the later one.
+    // If another master creates the node concurrently, its write counts as the later one.
     if (!isThere) await this.#nuwa.create(path, value, { parents: true }).catch(unless('NodeExists'));
   }
 }

@@ -40,7 +40,7 @@ function toConfiguration({ secrets, ...rest }: Pick<typeof configurations.$infer
   return { ...rest, ...(secrets ? { secrets } : {}) };
 }
 
-/** Replaces the secrets by their names, so that people see which there are. */
+/** Masks the values of secrets, so that users see only their names. */
 export function withoutSecrets({ secrets, ...rest }: Configuration): Configuration {
   if (!secrets) return rest;
   return { ...rest, secrets: Object.fromEntries(Object.keys(secrets).map((name) => [name, '(encrypted)'])) };
@@ -70,7 +70,7 @@ export async function placementsOf(db: Queryable, application: string): Promise<
   }));
 }
 
-/** How many instances of each role were asked for; undefined if the releases decide it. */
+/** The instance counts that override those of the release; undefined if there are none. */
 export async function scaleOf(db: Queryable, application: string): Promise<Instances | undefined> {
   const [row] = await db.select({ scale: applications.scale }).from(applications).where(eq(applications.name, application));
   return row?.scale ?? undefined;

@@ -1,6 +1,6 @@
 /**
- * Makes a `.tgz` of files. The same content gives the same bytes on every machine and at any time: entries are sorted by name and have no times and no owners,
- * modes say only whether a file is executable, and the gzip header names no operating system.
+ * Makes a reproducible `.tgz`: the same content gives the same bytes on every host and at any time. Entries are sorted by name and have no times and
+ * no owners, modes say only whether a file is executable, and the gzip header names no operating system.
  */
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -20,7 +20,7 @@ const BLOCK = 512;
 /** The byte of the gzip header that names the operating system; 255 is "unknown". */
 const GZIP_OS_BYTE = 9;
 
-/** The content that the archive gets in place of what a file holds, by path. */
+/** Contents to archive instead of the files on disk, by path. */
 export type Replaced = Readonly<Record<string, Buffer>>;
 
 /** `entries`: paths below `directory`, each directory before its content. */

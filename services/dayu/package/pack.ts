@@ -39,7 +39,7 @@ export async function packDescriptor(descriptor: object): Promise<Omit<Packed, '
   return { archive, digest, bytes: archive.length };
 }
 
-/** All that a package of this directory holds. Errors: BadPackage. */
+/** Lists and checks the entries that a package of this directory would have. Errors: BadPackage. */
 export async function findEntries(directory: string): Promise<FoundEntry[]> {
   const check = new ArchiveCheck();
   const entries: FoundEntry[] = [];
@@ -51,10 +51,10 @@ export async function findEntries(directory: string): Promise<FoundEntry[]> {
   return entries;
 }
 
-/** A line that names an interpreter is never longer. */
+/** Maximum length of a shebang line. */
 const FIRST_LINE_BYTES = 256;
 
-/** Finds commands whose program can't be started, because they would fail on every node. `entries`: those of the package */
+/** Finds commands whose program can't be started and would fail on every node. `entries`: the package's entries. */
 async function programProblems(directory: string, { roles }: Descriptor, entries: readonly FoundEntry[]): Promise<Problem[]> {
   const byPath = new Map(entries.map((entry) => [entry.path, entry]));
   const problems: Problem[] = [];

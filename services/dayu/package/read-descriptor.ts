@@ -10,7 +10,7 @@ import { refusal } from './refusal.ts';
 
 export interface ReadDescriptor {
   descriptor: Descriptor;
-  /** What the package gets in place of a file that is not plain JSON, as nodes read nothing else. */
+  /** The descriptor converted to plain JSON, if the file is in another format. Nodes read only JSON. */
   json?: Buffer;
 }
 

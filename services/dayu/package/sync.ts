@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { inParallel } from '../../base/in-parallel.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
 
-/** Disks write several files in the time of one. */
+/** Concurrent fsyncs. A disk syncs several files in about the time of one. */
 const AT_ONCE = 16;
 
-/** The most files that are synced one by one. For more, it is faster to sync all that the file system has not written yet. */
+/** Above this many files, syncing the whole file system is faster than syncing each file. */
 const FEW = 200;
 
 /** Syncs a directory with everything below it to disk. After that, a rename makes only complete data visible. */
@@ -21,7 +21,7 @@ export async function syncTree(directory: string): Promise<void> {
   await inParallel([directory, ...below('isDirectory')], AT_ONCE, () => true, syncDirectory);
 }
 
-/** @returns false if the system cannot do that */
+/** @returns false if the system has no `sync --file-system`, or it failed */
 function syncFileSystem(directory: string): Promise<boolean> {
   return new Promise((resolve) => execFile('sync', ['--file-system', directory], (error) => resolve(!error)));
 }

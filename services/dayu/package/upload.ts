@@ -4,7 +4,7 @@ import { packagePath } from '../contract.ts';
 import type { Packed } from './pack.ts';
 
 /**
- * Uploads a package to Pangu, where nodes look for it. Its name is its checksum, so it is uploaded only once. It becomes visible only when it is complete.
+ * Uploads a package to Pangu, where nodes fetch it. Its name is its checksum, so it is uploaded only once. It appears atomically.
  * @returns false if it already existed.
  */
 export async function uploadPackage(

@@ -15,7 +15,7 @@ export const SECRET_KEY_PATH = '/dayu/secret-key';
 
 type Nuwa = Pick<NuwaClient, 'get' | 'create'>;
 
-/** Returns the cluster's key for secrets, and makes it at its first use. Only the master needs this. */
+/** Returns the cluster's key for secrets, creating it on first use. Only the master needs this. */
 export const ensureSecretKey = (nuwa: Nuwa): Promise<Buffer> => ensureSharedKey(nuwa, SECRET_KEY_PATH);
 
 /**
@@ -28,7 +28,7 @@ export async function openSecrets(
 ): Promise<Record<string, string>> {
   if (!secrets) return {};
   const opened = new Map<string, string>();
-  /** @returns the names of the secrets that this key does not open. */
+  /** @returns the names of the secrets that this key does not decrypt. */
   const open = (key: string): string[] =>
     Object.entries(secrets).flatMap(([name, sealed]) => {
       const text = unseal(bytesOf(key), { application, name }, sealed);
@@ -39,7 +39,7 @@ export async function openSecrets(
 
   const kept = await readFile(keyFile, 'utf8').catch(() => undefined);
   if (kept !== undefined && open(kept).length === 0) return Object.fromEntries(opened);
-  // The node has no copy yet, or one from before the coordination tree was set up anew.
+  // The node has no copy of the key yet, or one from before Nuwa was set up from scratch.
   const key = await readSharedKey(nuwa, SECRET_KEY_PATH);
   const closed = key === undefined ? Object.keys(secrets) : open(key);
   if (key === undefined || closed.length > 0)

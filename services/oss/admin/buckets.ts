@@ -5,7 +5,7 @@ import { OSS_SERVICE, OssError } from '../contract.ts';
 import { isBucketName } from '../core/bucket-name.ts';
 import type { AdminContext, Caller, Reply, Request } from './context.ts';
 
-/** As in S3, a client may remove a bucket with unfinished uploads. A person is asked to say so. */
+/** Refuses a bucket with unfinished uploads. S3 clients may remove such a bucket, but the command line asks for `--force`. */
 export async function removeBucket({ store }: AdminContext, { bucket }: Request<'removeBucket'>): Promise<Reply<'removeBucket'>> {
   const [upload] = (await store.uploads(bucket, { max: 1 })).uploads;
   if (upload) throw new OssError('BucketNotEmpty', `${bucket} has an unfinished upload of ${upload.key}; --force ends it`);

@@ -9,7 +9,7 @@ import { buckets, createBucket, removeBucket, setQuota } from './buckets.ts';
 import type { AdminContext, Caller } from './context.ts';
 import { narrowKey } from './narrow-key.ts';
 
-/** Errors of the storage are for S3 clients. */
+/** Translates the store's S3 errors to those of the administration service. */
 const OF_STORAGE: Partial<Record<S3Error['code'], readonly [OssCode, (bucket: string) => string]>> = {
   NoSuchBucket: ['NoSuchBucket', (bucket) => `there is no bucket ${bucket}`],
   BucketAlreadyExists: ['BucketExists', (bucket) => `there is a bucket ${bucket} already`],

@@ -5,14 +5,14 @@
 export type Permission = 'FULL_CONTROL' | 'READ' | 'WRITE' | 'READ_ACP' | 'WRITE_ACP';
 
 export interface Grant {
-  /** An access key, or everyone. */
+  /** An access key id, or `EVERYONE`. */
   readonly grantee: string;
   readonly permission: Permission;
 }
 
-/** Also those who don't sign their requests. */
+/** Includes anonymous requests. */
 export const EVERYONE = 'all-users';
-/** How S3 clients name everyone. */
+/** The grantee URI that S3 clients use for everyone. */
 export const EVERYONE_URI = 'http://acs.amazonaws.com/groups/global/AllUsers';
 
 const ACTIONS: Readonly<Record<Exclude<Permission, 'FULL_CONTROL'>, readonly string[]>> = {
@@ -44,7 +44,7 @@ export const isGranted = (grants: readonly Grant[], grantee: string | undefined,
 
 const read: Grant = { grantee: EVERYONE, permission: 'READ' };
 
-/** The lists that have a name, as in the header `x-amz-acl`. The last two are for objects; for a bucket, S3 ignores them. */
+/** Values of the header `x-amz-acl`. The last two are meant for objects; S3 ignores them for a bucket. */
 export const CANNED_ACLS: ReadonlyMap<string, readonly Grant[]> = new Map([
   ['private', []],
   ['public-read', [read]],

@@ -64,7 +64,7 @@ const BUCKET_ACTIONS = [
 
 export const isObjectAction = (action: string): boolean => OBJECT_ACTIONS.includes(action);
 
-/** Whether a pattern such as `s3:Get*` covers any action on objects, or else any on buckets; undefined if it covers none at all. */
+/** Whether a pattern such as `s3:Get*` matches object actions, or else bucket actions; undefined if it matches none. */
 export function targetOfPattern(pattern: string): 'any' | 'object' | 'bucket' | undefined {
   if (pattern === 's3:*') return 'any';
   const covers = (action: string): boolean => matchesWildcards(pattern, action);
@@ -72,7 +72,7 @@ export function targetOfPattern(pattern: string): 'any' | 'object' | 'bucket' | 
   return OBJECT_ACTIONS.some(covers) ? 'object' : BUCKET_ACTIONS.some(covers) ? 'bucket' : undefined;
 }
 
-/** What a capability must allow for an action. */
+/** The operation that a capability must allow for an S3 action. */
 export function operationOf(action: string): 'read' | 'write' | 'admin' {
   if (action === 's3:BypassGovernanceRetention') return 'admin';
   if (isObjectAction(action)) return /^s3:(Get|List)/.test(action) ? 'read' : 'write';

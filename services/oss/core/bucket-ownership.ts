@@ -1,4 +1,4 @@
-/** Who owns objects that others write into a bucket. With `BucketOwnerEnforced`, its owner does, and access control lists mean nothing. */
+/** S3 Object Ownership: who owns objects that others write into a bucket. `BucketOwnerEnforced`: the bucket's owner, and ACLs are disabled. */
 const OWNERSHIPS = ['BucketOwnerEnforced', 'BucketOwnerPreferred', 'ObjectWriter'] as const;
 export type Ownership = (typeof OWNERSHIPS)[number];
 

@@ -1,21 +1,21 @@
 import { unescapeSegment } from '../../base/escape-segment.ts';
 
 /**
- * Whether a capability for `oss://<cluster>/<bucket>/<prefix>` covers an object or a listing. Keys are no paths, so they are compared as text up to a slash:
- * `a` covers the keys `a` and `a/../b`, but not `ab`.
+ * Whether a capability for `oss://<cluster>/<bucket>/<prefix>` covers an object or a listing. Keys are not paths, so they are compared as text up to
+ * a slash: `a` covers the keys `a` and `a/../b`, but not `ab`.
  */
 export function coversKey(resource: string, name: string): boolean {
   const covered = plain(resource);
   return name === covered || coversListing(resource, name);
 }
 
-/** A listing shows all keys that begin with its prefix, so the prefix `a` also shows `ab`. */
+/** A listing with the prefix `a` also shows `ab`, so its prefix must include the slash after the covered resource. */
 export function coversListing(resource: string, name: string): boolean {
   const covered = plain(resource);
   return name.startsWith(covered.endsWith('/') ? covered : `${covered}/`);
 }
 
-/** Names of resources have escapes for characters that could be misread; keys have none. */
+/** Unescapes a resource name for comparison with object keys, which have no escapes. */
 const plain = (resource: string): string =>
   resource.includes('%')
     ? resource

@@ -5,7 +5,7 @@ type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
 export interface ExpectedChecksum {
   readonly algorithm: ChecksumAlgorithm;
-  /** In base64. Absent if it follows after the body. */
+  /** In base64. Absent if the checksum comes in a trailer. */
   readonly value?: string;
 }
 
@@ -24,7 +24,7 @@ const CHECKSUM_BYTES: Readonly<Record<ChecksumAlgorithm, number>> = {
 };
 
 const PREFIX = 'x-amz-checksum-';
-/** They begin with the prefix but have no checksum. */
+/** Headers that have the prefix but carry no checksum. */
 const OTHERS = new Set([`${PREFIX}type`, `${PREFIX}algorithm`, `${PREFIX}mode`]);
 
 export const checksumHeader = (algorithm: ChecksumAlgorithm): string => PREFIX + algorithm.toLowerCase();
@@ -44,7 +44,7 @@ export function unsupportedAlgorithm(): S3Error {
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
-/** The number of bytes in a text in base64; undefined if it is none. */
+/** Decoded length of a base64 text; undefined if it is not valid base64. */
 export function base64Bytes(text: string): number | undefined {
   if (!BASE64.test(text)) return undefined;
   return (text.length / 4) * 3 - (text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0);
@@ -84,7 +84,7 @@ function algorithmOfSdk(headers: Headers): ChecksumAlgorithm | undefined {
   return algorithm;
 }
 
-/** The checksum in a header. */
+/** The checksum in an `x-amz-checksum-*` header, if there is one. */
 export function givenChecksum(headers: Headers): Required<ExpectedChecksum> | undefined {
   let given: Required<ExpectedChecksum> | undefined;
   for (const name in headers) {
@@ -102,7 +102,7 @@ const tooMany = (): S3Error =>
 
 const invalidValue = (header: string): S3Error => new S3Error('InvalidRequest', `Value for ${header} header is invalid.`);
 
-/** The checksum in a header that follows the bytes. `algorithm`: the one that was announced. Errors: MalformedTrailerError, InvalidRequest. */
+/** The checksum in the trailer of a chunked body. `algorithm`: the announced one. Errors: MalformedTrailerError, InvalidRequest. */
 export function checksumOfTrailer(trailer: string | undefined, algorithm: ChecksumAlgorithm | undefined): string | undefined {
   if (trailer === undefined && !algorithm) return undefined;
   const [name, value, ...rest] = (trailer ?? '').split(':');

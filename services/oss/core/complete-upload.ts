@@ -4,7 +4,7 @@ import type { ChecksumType } from './part-checksums.ts';
 import { S3Error } from './s3-error.ts';
 import { childrenOf, textOf, type XmlElement } from './xml.ts';
 
-/** Which checksums an upload has. Without an algorithm, the parts still have one that gives a checksum of the whole object. */
+/** The checksum settings of a multipart upload. If the client names none, `DEFAULT_CHECKSUM` still yields a full-object checksum. */
 export interface UploadChecksum {
   readonly algorithm: ChecksumAlgorithm;
   readonly type: ChecksumType;
@@ -22,7 +22,7 @@ export interface WantedPart {
   readonly checksums: readonly Pick<Checksum, 'algorithm' | 'value'>[];
 }
 
-/** The list of parts that a client sends to end an upload. */
+/** Parses the part list of a CompleteMultipartUpload request. */
 export function parseWantedParts(document: XmlElement): WantedPart[] {
   const parts = childrenOf(document, 'Part').map((part): WantedPart => {
     const [number, etag] = [textOf(part, 'PartNumber'), textOf(part, 'ETag')];
@@ -41,7 +41,7 @@ export function parseWantedParts(document: XmlElement): WantedPart[] {
   return parts;
 }
 
-/** @returns the stored parts that the client means, if they are what it thinks */
+/** @returns the stored parts that the client lists, after checking their ETags, sizes and checksums */
 export function chooseParts(
   uploadId: string,
   wanted: readonly WantedPart[],

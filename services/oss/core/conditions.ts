@@ -1,7 +1,7 @@
 import type { ObjectVersion } from '../store-contract.ts';
 import { S3Error } from './s3-error.ts';
 
-/** Conditional headers: reads follow the order of RFC 9110, section 13.2.2; writes know entity tags and absence only. */
+/** Conditional headers. Reads follow the order of RFC 9110, section 13.2.2; writes support only `If-Match` and `If-None-Match: *`. */
 
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
@@ -29,13 +29,13 @@ export function checkRead(headers: Headers, version: ObjectVersion, nowMs: numbe
   if (ifNoneMatch) {
     if (matches(String(ifNoneMatch), version.etag)) throw unchanged(version);
   } else if (ifModifiedSince) {
-    // A date in the future says nothing.
+    // A date in the future is ignored.
     const since = Date.parse(String(ifModifiedSince));
     if (since <= nowMs && modified <= seconds(since)) throw unchanged(version);
   }
 }
 
-/** Whether a client that has a part of an object may get another part: only if the object has not changed. Otherwise it gets the whole one. */
+/** Evaluates `If-Range`: the range applies only if the object is unchanged; otherwise the client gets the whole object. */
 export function isRangeWanted(headers: Headers, { etag, modifiedAtMs }: ObjectVersion): boolean {
   const ifRange = headers['if-range'] as string | undefined;
   if (!ifRange) return true;
@@ -43,7 +43,7 @@ export function isRangeWanted(headers: Headers, { etag, modifiedAtMs }: ObjectVe
   return seconds(Date.parse(ifRange)) === seconds(modifiedAtMs);
 }
 
-/** Of requests that make an object. @returns undefined if there is no condition */
+/** The precondition of a write, as a check of the current version. @returns undefined if the request has none */
 export function writeCondition(headers: Headers): ((current: ObjectVersion | undefined) => void) | undefined {
   const ifMatch = headers['if-match'];
   const ifNoneMatch = headers['if-none-match'];
@@ -66,14 +66,14 @@ export function writeCondition(headers: Headers): ((current: ObjectVersion | und
 const unsupported = (header: string, additionalMessage: string): S3Error =>
   new S3Error('NotImplemented', undefined, { Header: header, additionalMessage });
 
-/** What a client expects of an object that it removes. */
+/** Preconditions of a conditional delete. */
 export interface ExpectedObject {
   readonly etag?: string | undefined;
   readonly size?: string | undefined;
   readonly modifiedAt?: string | undefined;
 }
 
-/** There is nothing to compare if the object is gone. */
+/** Passes if the object does not exist. */
 export function checkRemoval(expected: ExpectedObject, current: ObjectVersion | undefined): void {
   if (!current || current.isDeleteMarker) return;
   if (expected.etag && !matches(expected.etag, current.etag)) throw failed('If-Match');
@@ -82,7 +82,7 @@ export function checkRemoval(expected: ExpectedObject, current: ObjectVersion | 
   if (expected.size && Number(expected.size) !== current.content.size) throw failed('If-Match-Size');
 }
 
-/** Some clients leave out the quotes. */
+/** Some clients omit the quotes around ETags. */
 function matches(header: string, etag: string): boolean {
   if (header === '*') return true;
   return header.split(',').some((each) => unquoted(each.trim()) === etag);

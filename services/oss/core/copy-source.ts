@@ -9,7 +9,7 @@ export interface CopySource {
   readonly versionId?: string;
 }
 
-/** Reads the header `x-amz-copy-source`: `bucket/key?versionId=…`, encoded like an address. A slash may stand before it. */
+/** Parses the header `x-amz-copy-source`: URL-encoded `bucket/key?versionId=…`, with an optional leading slash. */
 export function parseCopySource(header: string): CopySource {
   const decoded = decode(header.startsWith('/') ? header.slice(1) : header);
   const slash = decoded.indexOf('/');

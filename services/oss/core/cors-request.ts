@@ -5,11 +5,11 @@ import { matchesWildcards } from './wildcards.ts';
 export interface CorsRequest {
   readonly origin: string;
   readonly method: string;
-  /** In lower case. */
+  /** Header names in lowercase. */
   readonly headers: readonly string[];
 }
 
-/** What a browser wants to send. Errors: BadRequest. */
+/** Parses a CORS preflight request. Errors: BadRequest. */
 export function parseCorsRequest(origin: string, method: string, headers: string | undefined): CorsRequest {
   if (!CORS_METHODS.includes(method)) throw new S3Error('BadRequest', `Invalid Access-Control-Request-Method: ${method}`);
   const names = headers ? headers.split(',') : [];
@@ -18,10 +18,10 @@ export function parseCorsRequest(origin: string, method: string, headers: string
   return { origin, method, headers: names.map((name) => name.trim().toLowerCase()) };
 }
 
-/** Answers differ by these headers of requests, so caches must not mix them up. */
+/** Responses depend on these request headers, so caches must key on them. */
 const VARY = 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method';
 
-/** The headers that allow a request, from the first rule that does. */
+/** The CORS response headers from the first rule that allows the request. */
 export function corsHeaders(rules: readonly CorsRule[], { origin, method, headers }: CorsRequest): Record<string, string> | undefined {
   const rule = rules.find(
     (each) =>
@@ -36,7 +36,7 @@ export function corsHeaders(rules: readonly CorsRule[], { origin, method, header
     'access-control-allow-origin': isForAll ? '*' : origin,
     'access-control-allow-methods': rule.methods.join(', '),
     'access-control-allow-credentials': String(!isForAll),
-    // Browsers need it to complete uploads in parts.
+    // Browsers need the ETag to complete multipart uploads.
     'access-control-expose-headers': [...rule.exposed, ...(hasEtag ? [] : ['ETag'])].join(', '),
     ...(headers.length > 0 ? { 'access-control-allow-headers': headers.join(', ') } : {}),
     ...(rule.maxAgeS === undefined ? {} : { 'access-control-max-age': String(rule.maxAgeS) }),

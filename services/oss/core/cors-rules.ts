@@ -7,7 +7,7 @@ export interface CorsRule {
   readonly origins: readonly string[];
   readonly methods: readonly string[];
   readonly headers: readonly string[];
-  /** Headers of answers that the page may read. */
+  /** Response headers that the page may read. */
   readonly exposed: readonly string[];
   readonly maxAgeS?: number | undefined;
 }

@@ -1,23 +1,23 @@
 import { S3Error } from './s3-error.ts';
 
-/** The policy of a form: until when, and with which values of its fields, others may use the signature that it comes with. */
+/** The policy of a browser POST upload: until when, and with which field values, its signature may be used. */
 export interface FormPolicy {
   readonly expiresAtMs: number;
   readonly conditions: readonly FormCondition[];
 }
 
 type FormCondition =
-  /** `text`: how messages name it. */
+  /** `text`: the condition as shown in error messages. */
   | { readonly kind: 'eq' | 'starts-with'; readonly field: string; readonly value: string; readonly text: string }
   | { readonly kind: 'size'; readonly min: number; readonly max: number };
 
-/** Of the file, in bytes. */
+/** Allowed size of the uploaded file, in bytes. */
 export interface SizeRange {
   readonly min: number;
   readonly max: number;
 }
 
-/** `fields`: all of the form, with names in lower case. Errors: AccessDenied. @returns the sizes that the file may have */
+/** Checks a form against its policy. `fields` has lowercase names. Errors: AccessDenied. @returns the sizes that the file may have */
 export function checkForm(policy: FormPolicy, fields: ReadonlyMap<string, string>, bucket: string, nowMs: number): SizeRange {
   if (policy.expiresAtMs < nowMs) throw expired();
   const covered = new Set(policy.conditions.map((condition) => (condition.kind === 'size' ? '' : condition.field)));
@@ -36,7 +36,7 @@ const FREE_FIELDS = /^(file|policy|x-amz-signature|x-ignore-.*)$/;
 function matches({ kind, field, value }: Exclude<FormCondition, { kind: 'size' }>, given: string | undefined): boolean {
   if (given === undefined) return false;
   if (kind === 'eq') return given === value;
-  // A type may be a list.
+  // Content-Type may be a comma-separated list.
   const all = field === 'content-type' ? given.split(',') : [given];
   return all.every((each) => each.trimStart().startsWith(value));
 }

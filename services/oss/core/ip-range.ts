@@ -1,8 +1,7 @@
-/** Addresses and ranges such as `10.0.0.0/8` or `fd00::1`. An address of version 4 is a number with 32 bits, one of version 6 has 128. */
+/** An IPv4 or IPv6 address or CIDR range, such as `10.0.0.0/8` or `fd00::1`. */
 export interface IpRange {
   readonly first: bigint;
   readonly bits: 32 | 128;
-  /** Bits that all its addresses have in common. */
   readonly prefixBits: number;
 }
 
@@ -36,5 +35,5 @@ function parseVersion6(text: string): IpRange | undefined {
   return { first: parts.reduce((sum, part) => sum * 65536n + BigInt(`0x${part}`), 0n), bits: 128, prefixBits: 128 };
 }
 
-/** How a server on both versions sees a client with an address of version 4. */
+/** Converts an IPv4-mapped IPv6 address, as a dual-stack server sees it, to plain IPv4. */
 export const withoutMapping = (address: string): string => (/^::ffff:[\d.]+$/i.test(address) ? address.slice(7) : address);

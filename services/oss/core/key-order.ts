@@ -1,6 +1,6 @@
-/** Keys and prefixes as bytes of UTF-8, in whose order lists are. */
+/** Range bounds for listings, which are sorted by the UTF-8 bytes of keys. */
 
-/** The first key after all that begin with these bytes. Undefined for no bytes, as every key begins with them. UTF-8 has no byte 255. */
+/** Exclusive upper bound of the keys with this prefix; undefined for the empty prefix. UTF-8 has no byte 255, so nothing overflows. */
 export function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
   if (prefix.length === 0) return undefined;
   const next = Uint8Array.from(prefix);
@@ -15,7 +15,7 @@ export function afterKey(key: Uint8Array): Uint8Array {
   return next;
 }
 
-/** The common prefix that stands for a key in a list; undefined if the key stands for itself. */
+/** The common prefix into which a listing rolls up this key; undefined if the key is listed itself. */
 export function commonPrefixOf(key: string, prefix: string, delimiter: string): string | undefined {
   if (delimiter === '' || !key.startsWith(prefix)) return undefined;
   const at = key.indexOf(delimiter, prefix.length);

@@ -1,20 +1,20 @@
 import type { ObjectVersion } from '../store-contract.ts';
 
-/** A rule of a bucket's setting `lifecycle`, which is a list of them. */
+/** An S3 lifecycle rule. The bucket setting `lifecycle` is a list of them. */
 export interface LifecycleRule {
   readonly id: string;
   readonly enabled: boolean;
-  /** Which objects it is for: all of these must hold. */
+  /** The filter: prefix, tags and size bounds must all match. */
   readonly prefix?: string;
   readonly tags?: Readonly<Record<string, string>>;
   readonly largerThan?: number;
   readonly smallerThan?: number;
-  /** Removes the latest version: this many days after it was written, or all on a certain day. */
+  /** Expires the latest version this many days after it was written, or at the fixed date `expireAtMs`. */
   readonly expireDays?: number;
   readonly expireAtMs?: number;
   /** Removes a delete marker when no other version is left. */
   readonly expireDeleteMarker?: boolean;
-  /** Removes other versions this many days after a newer one took their place, except the newest `noncurrentKept`. */
+  /** Removes noncurrent versions this many days after they were superseded, except the newest `noncurrentKept`. */
   readonly noncurrentDays?: number;
   readonly noncurrentKept?: number;
   readonly abortUploadDays?: number;
@@ -27,9 +27,9 @@ const isPast = (fromMs: number, days: number, nowMs: number): boolean => nowMs >
 
 export interface Expired {
   readonly version: ObjectVersion;
-  /** The rule that says so. */
+  /** Id of the matching rule. */
   readonly rule: string;
-  /** `hide`: as if a person removed the object, so with versioning a delete marker takes its place. */
+  /** `hide`: like an ordinary delete, which adds a delete marker if versioning is on. `remove`: delete the version permanently. */
   readonly how: 'hide' | 'remove';
 }
 
@@ -80,7 +80,7 @@ function isFor(
   return hasTags && content.size > largerThan && content.size < smallerThan;
 }
 
-/** The rule that ends an upload. */
+/** The rule that aborts this multipart upload, if any. */
 export function expiredUpload(
   rules: readonly LifecycleRule[],
   { key, startedAtMs }: { key: string; startedAtMs: number },

@@ -1,6 +1,6 @@
 /**
- * Object lock: versions that nobody may remove for some time. A retention ends at a date. In mode GOVERNANCE, callers with a special right may end it
- * earlier; in mode COMPLIANCE, nobody may. A legal hold lasts until it is taken away.
+ * S3 Object Lock protects versions from deletion. A retention ends at a date. In mode GOVERNANCE, callers with a special right may end it earlier; in
+ * mode COMPLIANCE, nobody may. A legal hold lasts until it is removed.
  */
 import type { ObjectDetails, Retention } from '../store-contract.ts';
 import { S3Error } from './s3-error.ts';
@@ -8,9 +8,9 @@ import { childOf, textOf, type XmlElement, xmlGroup, xmlText } from './xml.ts';
 
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
-/** Of a bucket. It is stored among its settings as `lock`. */
+/** A bucket's Object Lock configuration, stored as its setting `lock`. */
 export interface LockSettings {
-  /** For objects that are written without a retention of their own. */
+  /** Default for objects that are written without a retention of their own. */
   readonly retention?: { readonly mode: Retention['mode']; readonly days?: number; readonly years?: number };
 }
 
@@ -47,7 +47,7 @@ export function lockSettingsXml({ retention }: LockSettings): string {
   return xmlText('ObjectLockEnabled', 'Enabled') + (rule ? xmlGroup('Rule', xmlGroup('DefaultRetention', ...rule)) : '');
 }
 
-/** When an object that is written now may be removed, if the bucket says so. */
+/** The retention that the bucket's default gives an object written at `nowMs`. */
 export function defaultRetention({ retention }: LockSettings, nowMs: number): Retention | undefined {
   if (!retention) return undefined;
   const end = new Date(nowMs + (retention.days ?? 0) * DAY_MS);
@@ -57,7 +57,7 @@ export function defaultRetention({ retention }: LockSettings, nowMs: number): Re
 
 export type Lock = Pick<ObjectDetails, 'retention' | 'legalHold'>;
 
-/** Of a request that makes an object. */
+/** Parses the Object Lock headers of a request that creates an object. */
 export function parseLockHeaders(headers: Headers, nowMs: number): Lock {
   const mode = headers['x-amz-object-lock-mode'] as string | undefined;
   const until = headers['x-amz-object-lock-retain-until-date'] as string | undefined;
@@ -96,8 +96,8 @@ export function parseRetention(element: XmlElement, nowMs: number): Retention {
 const locked = (): S3Error => new S3Error('AccessDenied', 'Access Denied because object protected by object lock.');
 
 /**
- * Whether a retention may take the place of another. A longer one of the same mode always may.
- * @param mayBypass whether the caller asks to end a retention in mode GOVERNANCE, and has the right to; called only if it matters
+ * Throws unless `after` may replace `before`. Extending a retention in the same mode is always allowed.
+ * @param mayBypass whether the caller asks to bypass mode GOVERNANCE and has the right to; called only if it matters
  */
 export function checkRetentionChange(before: Retention | undefined, after: Retention, nowMs: number, mayBypass: () => boolean): void {
   if (!before || before.untilMs <= nowMs) return;
@@ -109,7 +109,7 @@ export function checkRetentionChange(before: Retention | undefined, after: Reten
 export const isLocked = ({ retention, legalHold }: Lock, nowMs: number): boolean =>
   legalHold === true || (retention !== undefined && retention.untilMs > nowMs);
 
-/** Whether a version may be removed for good. */
+/** Throws unless the version may be deleted permanently. */
 export function checkUnlocked({ retention, legalHold }: Lock, nowMs: number, mayBypass: () => boolean): void {
   if (legalHold) throw locked();
   if (!retention || retention.untilMs <= nowMs) return;

@@ -3,7 +3,7 @@ import { S3Error } from './s3-error.ts';
 const PAGE_MAX = 1000;
 const INTEGER_MAX = 2 ** 31 - 1;
 
-/** Reads how many things a client wants on a page, or the number of the part after which the page begins. More than a page is one page. */
+/** Parses a page size such as `max-keys`, and caps it at 1000. */
 export function parsePageSize(name: string, text: string | undefined): number {
   if (!text) return PAGE_MAX;
   return Math.min(PAGE_MAX, parseCount(name, text));

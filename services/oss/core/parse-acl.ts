@@ -12,7 +12,7 @@ const GRANT_HEADERS: readonly (readonly [name: string, permission: Permission])[
   ['x-amz-grant-write-acp', 'WRITE_ACP'],
 ];
 
-/** The list in the headers of a request: one with a name, or one grant after the other. Undefined if there is none. */
+/** The ACL in the request headers: a canned ACL or explicit grants. Undefined if there is none. */
 export function parseAclHeaders(headers: Headers): readonly Grant[] | undefined {
   const name = headers['x-amz-acl'] as string | undefined;
   const named = name ? CANNED_ACLS.get(name) : undefined;

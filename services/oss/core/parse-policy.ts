@@ -31,7 +31,7 @@ function parseJson(text: string): Fields {
 
 function parseStatement(fields: Fields): Statement {
   if (!isFields(fields)) throw malformed('This policy contains invalid Json');
-  // A part that is not understood could be one that forbids something.
+  // Reject unknown fields, because one of them might restrict access.
   const unknown = Object.keys(fields).find((name) => !STATEMENT_FIELDS.includes(name));
   if (unknown !== undefined) throw malformed(`Unknown field ${unknown}`);
   const { Effect, Principal, Action, Resource, Condition } = fields;
@@ -57,7 +57,7 @@ function parseResource(resource: string): string {
   return path;
 }
 
-/** A policy is only about its own bucket. Errors: MalformedPolicy. */
+/** A policy may name only its own bucket. Errors: MalformedPolicy. */
 export function checkResources({ statements }: Policy, bucket: string): void {
   const resources = statements.flatMap((statement) => statement.resources);
   if (!resources.every((resource) => resource === bucket || resource.startsWith(`${bucket}/`))) throw wrongResource();
@@ -80,7 +80,7 @@ function parseConditions(block: unknown, actions: readonly string[]): Condition[
 
 function parseValue(value: unknown): string {
   if (!['string', 'number', 'boolean'].includes(typeof value)) throw malformed('This policy contains invalid Json');
-  // As a plain text it would never match, and a statement that denies would have no effect.
+  // A variable taken literally would never match, so a Deny statement would have no effect.
   if (String(value).includes('${')) throw malformed('Variables are not supported in conditions');
   return String(value);
 }
@@ -89,7 +89,7 @@ const GENERAL_KEYS = ['sourceip', 'currenttime', 'epochtime', 'securetransport',
 const LISTINGS = ['s3:ListBucket', 's3:ListBucketVersions'];
 const WITH_ACL = ['s3:PutObject', 's3:PutObjectAcl', 's3:PutBucketAcl'];
 
-/** Each key with the actions whose requests have it. */
+/** For each condition key, the actions whose requests have it. */
 const APPLIES: ReadonlyMap<string, (action: string) => boolean> = new Map([
   ...GENERAL_KEYS.map((key): [string, () => boolean] => [`aws:${key}`, () => true]),
   ...['prefix', 'delimiter', 'max-keys'].map((key): [string, (action: string) => boolean] => [
@@ -110,7 +110,7 @@ function checkCondition(key: string, values: readonly string[], actions: readonl
 
 const isFields = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** A text or a list of texts, none of them empty. */
+/** Normalises a string or a list of strings to a list. Undefined unless all are non-empty strings. */
 function textsOf(value: unknown): string[] | undefined {
   const texts = Array.isArray(value) ? value : [value];
   return texts.every((text) => typeof text === 'string' && text !== '') ? texts : undefined;

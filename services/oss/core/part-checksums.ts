@@ -1,6 +1,6 @@
 /**
- * Checksums of objects that were uploaded in parts. A composite one is calculated over the checksums of the parts, and ends with their number. A full one is
- * that of all bytes. With CRCs it follows from those of the parts: appending n bytes multiplies the polynomial of what came before by x^8n.
+ * Checksums of multipart objects. A composite checksum is calculated over the checksums of the parts, and ends with their count. A full-object
+ * checksum covers all bytes. For CRCs it can be derived from those of the parts: appending n bytes multiplies the CRC so far by x^8n.
  */
 import type { Checksum, ChecksumAlgorithm } from '../store-contract.ts';
 
@@ -8,7 +8,7 @@ export type ChecksumType = Checksum['type'];
 
 interface Crc {
   readonly bits: bigint;
-  /** With its bits reversed, without the highest power. */
+  /** In reversed bit order, without the highest power. */
   readonly polynomial: bigint;
 }
 
@@ -29,7 +29,7 @@ export interface PartChecksum {
   readonly checksum: string;
 }
 
-/** @returns the CRC of all parts in a row, in base64 */
+/** @returns the CRC of the concatenated parts, in base64 */
 export function joinCrcs(algorithm: ChecksumAlgorithm, parts: readonly PartChecksum[]): string {
   const crc = CRCS[algorithm]!;
   // Nearly all parts of an object have the same size.
@@ -42,7 +42,7 @@ export function joinCrcs(algorithm: ChecksumAlgorithm, parts: readonly PartCheck
   return toBase64(joined, Number(crc.bits) / 8);
 }
 
-/** The highest bit is x^0, because bits are reversed. */
+/** Multiplies two polynomials modulo the CRC's. The highest bit is x^0, because the bit order is reversed. */
 function multiply({ bits, polynomial }: Crc, a: bigint, b: bigint): bigint {
   let product = 0n;
   let power = b;

@@ -1,16 +1,16 @@
 import { isInRange, parseIpRange } from './ip-range.ts';
 import { matchesWildcards } from './wildcards.ts';
 
-/** A test of a policy, such as `{ "StringLike": { "s3:prefix": ["docs/*"] } }`. */
+/** A condition of a bucket policy, such as `{ "StringLike": { "s3:prefix": ["docs/*"] } }`. */
 export interface Condition {
   readonly operator: string;
   readonly ifExists: boolean;
-  /** In lower case. */
+  /** In lowercase. */
   readonly key: string;
   readonly values: readonly string[];
 }
 
-/** The value of a key for the current request; undefined if the request has none. */
+/** The value of a condition key for the current request; undefined if the request has none. */
 export type Facts = (key: string) => string | undefined;
 
 type Compare = (wanted: string, actual: string) => boolean;
@@ -21,7 +21,7 @@ const numbers =
     test(parse(actual), parse(wanted));
 
 const number = (text: string): number => (text.trim() === '' ? Number.NaN : Number(text));
-/** Seconds since 1970, or a date in ISO 8601. */
+/** Parses Unix seconds or an ISO 8601 date to milliseconds. */
 const date = (text: string): number => (/^\d+(\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text));
 
 const ORDER: readonly (readonly [name: string, test: (actual: number, wanted: number) => boolean])[] = [
@@ -48,7 +48,7 @@ const COMPARISONS: ReadonlyMap<string, Compare> = new Map<string, Compare>([
   ['IpAddress', isAddressIn],
 ]);
 
-/** Each is true when the other is not. */
+/** Negated operators, each mapped to the operator that it negates. */
 const OPPOSITES: ReadonlyMap<string, string> = new Map([
   ['StringNotEquals', 'StringEquals'],
   ['StringNotEqualsIgnoreCase', 'StringEqualsIgnoreCase'],
@@ -68,7 +68,7 @@ function isAddressIn(wanted: string, actual: string): boolean {
   return range !== undefined && address !== undefined && isInRange(range, address);
 }
 
-/** A request has at most one value for each key, and it must match one of those in the policy, or none if the operator says `Not`. */
+/** A request has at most one value per key. It must match one of the condition's values, or none if the operator is negated. */
 export function holds({ operator, ifExists, key, values }: Condition, facts: Facts): boolean {
   const actual = facts(key);
   if (operator === 'Null') return values.some((value) => value.toLowerCase() === String(actual === undefined));

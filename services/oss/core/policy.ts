@@ -2,9 +2,10 @@ import { type Condition, type Facts, holds } from './policy-conditions.ts';
 import { matchesWildcards } from './wildcards.ts';
 
 /**
- * Policies of buckets, in the language of AWS. A statement applies to a request if all its parts match. One that denies wins over all that allow.
+ * Bucket policies in AWS's policy language. A statement applies to a request if all its parts match. Deny overrides Allow.
  *
- * A principal is an access key, or `*` for everyone, also without a signature. The names of keys mean nothing, because whoever makes a key chooses its name.
+ * A principal is an access key id, or `*` for everyone including anonymous callers. Key names are not principals, because anyone who creates a key
+ * can choose its name.
  */
 export interface Policy {
   readonly statements: readonly Statement[];
@@ -20,7 +21,7 @@ export interface Statement {
 }
 
 export interface Question {
-  /** An access key; undefined if nobody signed the request. */
+  /** An access key id; undefined for an anonymous request. */
   readonly caller: string | undefined;
   readonly action: string;
   /** `bucket` or `bucket/key`. */

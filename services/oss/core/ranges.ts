@@ -6,7 +6,7 @@ export interface Range {
   readonly end: number;
 }
 
-/** Reads the header `Range`. As in HTTP, one that is not understood is ignored, and so is one of several ranges. */
+/** Parses the header `Range`. As HTTP allows, a malformed header or one with several ranges is ignored. */
 export function parseRange(header: string, size: number): Range | undefined {
   const [, first, last] = /^bytes=(\d*)-(\d*)$/i.exec(header.trim()) ?? [];
   if (first === undefined || last === undefined || (first === '' && last === '')) return undefined;
@@ -25,7 +25,7 @@ const unsatisfiable = (header: string, size: number): S3Error =>
 
 const NAME = 'x-amz-copy-source-range';
 
-/** Reads the range of a source that becomes a part. It must be exact. */
+/** Parses the source range of UploadPartCopy. Unlike `Range`, it needs both bounds, within the object. */
 export function parseCopyRange(header: string, size: number): Range {
   const [, first, last] = /^bytes=(\d+)-(\d+)$/.exec(header) ?? [];
   if (first === undefined || Number(last) < Number(first)) {

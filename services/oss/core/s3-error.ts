@@ -1,11 +1,11 @@
 import { type ErrorCode, STATUS_OF_CODE } from './error-codes.ts';
 
-/** An error as S3 clients know it. The message is for people, and the details become elements of the answer. */
+/** An S3 protocol error. The details become XML elements of the response. */
 export class S3Error extends Error {
   override readonly name = 'S3Error';
   readonly code: ErrorCode;
   readonly details: Readonly<Record<string, string>>;
-  /** Of the answer. */
+  /** Additional response headers. */
   readonly headers: Readonly<Record<string, string>>;
 
   constructor(code: ErrorCode, message?: string, details: Record<string, string> = {}, headers: Record<string, string> = {}) {

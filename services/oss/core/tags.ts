@@ -31,7 +31,7 @@ function parseTags(tagging: XmlElement, max: number, tooMany: string): Tags {
   return Object.fromEntries(tags);
 }
 
-/** Reads the header `x-amz-tagging`, which looks like the query of an address. */
+/** Parses the header `x-amz-tagging`, which has the format of a URL query. */
 export function parseTagHeader(header: string): Tags {
   const tags = new Map<string, string>();
   for (const each of header.split('&')) {

@@ -1,7 +1,7 @@
 import type { Website } from './website.ts';
 import { urlEncoded } from './xml.ts';
 
-/** A request at the address of a website. */
+/** A request to a bucket's static website endpoint. */
 export interface WebsiteRequest {
   readonly protocol: string;
   readonly host: string;
@@ -15,7 +15,7 @@ export interface Redirect {
   readonly location: string;
 }
 
-/** What the first matching rule says. Rules for errors match only after an error, whose status is `errorStatus`. */
+/** The redirect of the first matching rule. Rules with a status condition match only after an error with that `errorStatus`. */
 export function redirectOf({ redirectAll, rules = [] }: Website, request: WebsiteRequest, errorStatus?: number): Redirect | undefined {
   if (redirectAll) return { status: 301, location: addressOf({ ...request, ...redirectAll }) };
   const rule = rules.find(({ whenStatus, whenPrefix = '' }) => whenStatus === errorStatus && request.key.startsWith(whenPrefix));

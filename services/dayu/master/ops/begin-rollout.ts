@@ -13,12 +13,12 @@ import { isHeld } from '../desired-state.ts';
 import { assertApplication, configurationOf, deploymentsOf, placementsOf, readApplication, releasesOf, scaleOf } from '../store.ts';
 import { endIfDead, type RolloutRun } from './end-dead-rollout.ts';
 
-/** Each attempt removes one dead holder of the lock. There are never many. */
+/** Limit of attempts to take the lock. Each attempt removes one dead holder, and there are never many. */
 const HOLDERS_MAX = 8;
 
 /**
- * Locks the application for one workflow run and returns the facts for its plan. The whole rollout is checked before the lock is taken, so a
- * refusal changes nothing. Temporal is asked about the present holder outside of the transaction, because the answer may take long.
+ * Locks the application for one workflow run and returns the facts for its plan. The whole rollout is checked before the lock is taken, so a refusal
+ * changes nothing. Temporal is asked about the current lock holder outside the transaction, because that may be slow.
  */
 export async function beginRollout(context: MasterContext, request: Request<'beginRollout'>): Promise<Reply<'beginRollout'>> {
   const { rollout, workflowId, runId } = request;
@@ -108,7 +108,7 @@ async function failedStartsOf(tx: Queryable, application: string): Promise<Recor
   return Object.fromEntries(rows.map((row) => [row.node, row.failures]));
 }
 
-/** Fails if the holder is still running. */
+/** Releases the lock of a dead holder. Fails if the holder is still running. */
 async function putAside(context: MasterContext, { application }: Rollout, holder: Holder): Promise<void> {
   if (await endIfDead(context, application, holder)) return;
   const { workflowId, version } = holder;
@@ -121,7 +121,7 @@ async function putAside(context: MasterContext, { application }: Rollout, holder
   );
 }
 
-/** Tells the routers which TCP ports lead to the roles of an application. Errors: InvalidRollout, if a role or a port cannot be used. */
+/** Publishes which router TCP ports forward to the application's roles. Errors: InvalidRollout, if a role or a port cannot be used. */
 async function setRouterPorts(
   { routes }: Pick<MasterContext, 'routes'>,
   tx: Queryable,
@@ -134,7 +134,7 @@ async function setRouterPorts(
     else if (Object.keys(roles[role]?.ports ?? {}).length > 0) ports.set(role, port);
     else throw new DayuError('InvalidRollout', `${name} has no role ${role} with a port, so no port of the router can lead there`);
   }
-  // One at a time, so that two applications can't take the same port.
+  // A global lock, so that two applications can't take the same port.
   await tx.execute(sql`select pg_advisory_xact_lock(7203690)`);
   const taken = new Set(ports.values());
   if (taken.size < ports.size) throw new DayuError('InvalidRollout', `two roles of ${name} cannot have the same port of the router`);

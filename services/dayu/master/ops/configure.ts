@@ -6,7 +6,7 @@ import { configurations } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertApplication, configurationOf, withoutSecrets } from '../store.ts';
 
-/** Enough for a dozen keys and certificates. They are in the history of each rollout, whose size is limited. */
+/** Enough for a dozen keys and certificates. Secrets are part of each rollout's workflow history, whose size is limited. */
 const SECRETS_BYTES_MAX = 64 * 1024;
 
 /**
@@ -33,7 +33,7 @@ export async function configure({ db, log, secretKey }: MasterContext, request: 
       if (text === null) delete secrets[name];
       else {
         const place = { application, name };
-        // The same text looks different each time it is encrypted.
+        // Compare the plain text, because each encryption gives a different ciphertext.
         if (secrets[name] === undefined || unseal(key, place, secrets[name]) !== text) secrets[name] = seal(key, place, text);
         delete values[name];
       }
@@ -49,7 +49,7 @@ export async function configure({ db, log, secretKey }: MasterContext, request: 
   });
 }
 
-/** A process can't be started with such a variable, and Node's error message would show its value. */
+/** Rejects NUL bytes: a process can't be started with such a variable, and Node's error message would reveal its value. */
 function assertUsable(changes: Record<string, string | null>): void {
   const bad = Object.keys(changes).find((name) => changes[name]?.includes('\0'));
   if (bad !== undefined)

@@ -11,7 +11,7 @@ export interface RolloutRun {
 }
 
 /**
- * A rollout whose workflow was terminated or timed out cannot unlock its application. Then it is recorded as failed here. @returns false if the workflow is
+ * Records a rollout as failed if its workflow was terminated or timed out, and so could not unlock its application. @returns false if the workflow is
  * still running. Errors: Unavailable, if Temporal cannot tell.
  */
 export async function endIfDead(context: MasterContext, application: string, { workflowId, runId }: RolloutRun): Promise<boolean> {
@@ -24,7 +24,7 @@ export async function endIfDead(context: MasterContext, application: string, { w
   return true;
 }
 
-/** Repeats work that a rollout refuses, if the rollout turns out to be dead. */
+/** Runs `work`, and retries it once if it was blocked by a rollout that turns out to be dead. */
 export async function despiteDeadRollout<T>(context: MasterContext, application: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

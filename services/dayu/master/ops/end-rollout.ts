@@ -4,7 +4,7 @@ import { applications, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { placementsOf, scaleOf } from '../store.ts';
 
-/** Does nothing if this run never started a rollout or has already ended it. The numbers of instances are kept only if the rollout succeeded. */
+/** Unlocks the application. Does nothing if this run holds no lock. The rollout's instance counts are kept only if it succeeded. */
 export async function endRollout(context: MasterContext, request: Request<'endRollout'>): Promise<Reply<'endRollout'>> {
   const { db, log } = context;
   const { workflowId, runId, state, reason } = request;
@@ -27,8 +27,8 @@ export async function endRollout(context: MasterContext, request: Request<'endRo
 }
 
 /**
- * Requests go to all instances again if the rollout split them, or if only one version is left. An application that was removed loses its ports at the routers, so
- * that others can have them. That comes first: if it fails, the caller tries again, and the rollout is still there.
+ * Ends the traffic split if this rollout made it, or if only one version is left. A removed application also frees its router ports. This runs before
+ * the rollout is ended, so that after a failure the caller's retry still finds the rollout.
  */
 async function endRoutes({ db, routes }: MasterContext, { workflowId, runId, state }: Request<'endRollout'>): Promise<void> {
   const [rollout] = await db

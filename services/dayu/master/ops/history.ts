@@ -6,11 +6,11 @@ import { configurations, placementHistory, releases, rollouts } from '../../tabl
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertApplication } from '../store.ts';
 
-/** Merges the newest entries of each kind. The newest entries of all are always among them. */
+/** Merges the newest `limit` entries of each kind, which always include the newest `limit` overall. */
 export async function history({ db }: MasterContext, { application, limit }: Request<'history'>): Promise<Reply<'history'>> {
   await assertApplication(db, application);
   const kinds = await Promise.all([placed, rolled, released, configured].map((read) => read(db, application, limit)));
-  // For entries with the same time, this order puts a placement before its cause, because the newest comes first.
+  // The sort is stable, so at equal times a placement comes before its cause, as newest-first order requires.
   const entries = kinds.flat().sort((a, b) => b.atMs - a.atMs);
   return { entries: entries.slice(0, limit) };
 }

@@ -8,7 +8,7 @@ import { isStopped } from '../describe-application.ts';
 import { desiredOf, succeeded } from '../desired-state.ts';
 import { assertApplication, configurationOf, deploymentsOf, readApplication } from '../store.ts';
 
-/** Finds or stores the configuration with which a version returns. The newest configuration keeps its values. */
+/** Finds or stores the configuration for a rollback to a version. The newest configuration keeps its values. */
 export async function prepareRollback({ db }: MasterContext, request: Request<'prepareRollback'>): Promise<Reply<'prepareRollback'>> {
   const { application, version, user } = request;
   return await inTransaction(db, async (tx) => {

@@ -7,10 +7,10 @@ import { desiredOf } from '../desired-state.ts';
 import { assertApplication, readApplication, releasesOf } from '../store.ts';
 import { despiteDeadRollout } from './end-dead-rollout.ts';
 
-/** Enough to find two versions, even if a rule has scaled the last one many times. */
+/** Rollouts to scan: enough to find two versions, even if autoscaling has rolled out the last one many times. */
 const ROLLOUTS_MAX = 1_000;
 
-/** Removes all but the newest releases of an application, and those that it needs. The caller deletes the packages. */
+/** Removes an application's old releases, except those that it still needs. The caller deletes the packages. */
 export function removeReleases(context: MasterContext, request: Request<'removeReleases'>): Promise<Reply<'removeReleases'>> {
   return despiteDeadRollout(context, request.application, () => remove(context, request));
 }
@@ -34,7 +34,7 @@ async function remove({ db, log }: MasterContext, { application, keep }: Request
   return { versions, digests: digests.filter((digest) => !used.some((each) => each.digest === digest)) };
 }
 
-/** What runs or should run, and what a rollback returns to. Errors: RolloutInProgress. */
+/** The versions that run or should run, and those that a rollback returns to. Errors: RolloutInProgress. */
 async function neededVersions(tx: Queryable, application: string): Promise<Set<string>> {
   const of = eq(rollouts.application, application);
   const [running] = await tx

@@ -2,7 +2,7 @@ import { DayuError } from '../../contract.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertApplication, releasesOf } from '../store.ts';
 
-/** The versions need not run yet: a rollout says the share of its canary before it starts. */
+/** Sets the traffic shares of versions. They need not run yet: a rollout sets the canary's share before starting it. */
 export async function split({ db, routes, log }: MasterContext, { application, shares }: Request<'split'>): Promise<Reply<'split'>> {
   await assertApplication(db, application);
   const versions = (await releasesOf(db, application)).map(({ version }) => version);
