@@ -18,7 +18,7 @@ const NEWLINE = 0x0a;
 export interface RangeTrimmer {
   /** Where to start reading. Blocks must be fed from here on, without gaps. */
   readonly position: number;
-  /** Everything up to here is needed. Beyond it, read only until `done`. */
+  /** All bytes up to this offset are needed. Beyond it, read only until `done`. */
   readonly certainEnd: number;
   /** No more blocks are needed. */
   readonly done: boolean;

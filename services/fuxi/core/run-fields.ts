@@ -1,9 +1,9 @@
-/** The fields of a job document that say when it runs, and with which values. */
+/** The fields of a job document that define when it runs, and with which parameters. */
 import { z } from 'zod';
 import { CronError, isTimeZone, parseCron } from '../../base/cron.ts';
 import { localMsOf } from './job-dates.ts';
 
-/** Three digits of days are enough for any job, and Temporal's timers take them. */
+/** A duration. The number of digits is limited, so that Temporal's timers accept every value. */
 const TIME = /^[1-9]\d{0,5}[smhd]$/;
 export const timeSchema = z.string().regex(TIME, 'must be a time such as "90s", "30m", "12h" or "7d"');
 
@@ -24,28 +24,28 @@ const cronSchema = z.string().superRefine((text, context) => {
 export const OVERLAPS = ['wait', 'skip', 'cancel', 'allow'] as const;
 export const scheduleSchema = z.strictObject({
   cron: cronSchema,
-  /** What a run does while the one before it has not ended. */
+  /** Policy for a run that is due while the previous run is still going. */
   overlap: z.enum(OVERLAPS).default('wait'),
-  /** How late a run may start that was missed. */
+  /** How late a missed run may still start. */
   catchUp: timeSchema.default('7d'),
 });
 
 const AFTER_MAX = 50;
-/** A name, before it perhaps a quota group, and behind `@` the beginning of a date. */
+/** A job reference: `[<quota group>/]<name>[@<date prefix>]`. */
 const EARLIER_JOB = /^([^@/]+\/)*[A-Za-z0-9][\w.-]{0,99}(@\d{4}-\d\d(-\d\d(T\d\d(:\d\d)?)?)?)?$/;
 
 export const RUN_FIELDS = {
   schedule: scheduleSchema.optional(),
   timezone: z.string().refine(isTimeZone, 'must be a time zone such as "Europe/Berlin"').optional(),
   date: dateSchema.optional(),
-  /** Null: it must be set. */
+  /** Parameter values by name. Null marks a required parameter that has no value yet. */
   parameters: z
     .record(
       z
         .string()
-        .regex(/^(?!(date|hour)$)[a-z][a-z0-9_]{0,63}$/, 'a parameter has small letters, digits and "_", and is not "date" or "hour"'),
+        .regex(/^(?!(date|hour)$)[a-z][a-z0-9_]{0,63}$/, 'a parameter has lowercase letters, digits and "_", and is not "date" or "hour"'),
       z
-        // YAML makes 7 of 007, and 1.1 of 1.10.
+        // Strings only, because YAML turns 007 into 7, and 1.10 into 1.1.
         .string('must be text; write numbers in quotes')
         .max(4_096)
         .regex(/^[^\0]*$/)
@@ -76,12 +76,12 @@ export const RUN_FIELDS = {
     .optional(),
 };
 
-/** Reads only these fields of a document. */
+/** Parses only these fields of a document, ignoring the rest. */
 export const runFieldsSchema = z.object(RUN_FIELDS);
 
-/** What a job waits for. */
+/** The jobs and files that a job waits for before it starts. */
 export interface After {
-  /** Each must have succeeded for the dates that begin so, and without other values of these parameters. */
+  /** Each job must have succeeded for the dates that begin with `date`, without conflicting values for these parameters. */
   jobs: { group?: string; name: string; date: string; parameters: Record<string, string> }[];
   files: string[];
   timeoutMs: number;

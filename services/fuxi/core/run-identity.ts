@@ -1,14 +1,17 @@
-/** What the ledger of runs knows a run by: its group, job, parameters and period. It is read from the document, so a run that never began has one too. */
+/**
+ * The key of a run in the ledger of runs: its group, job, parameters and period. It is derived from the document, so even a run that never began has
+ * one.
+ */
 import { dateOf, localMsOf, type Timetable, timetableOf } from '../../base/timetable.ts';
 import { type Fields, isDated } from './job-dates.ts';
 
-/** What a Temporal Schedule says about its runs, in the words of a job document. */
+/** The time zone and cron expression of a Temporal Schedule, as fields of a job document. */
 export interface ScheduleFields {
   timezone?: string;
   schedule?: { cron: string };
 }
 
-/** The key in the memo of a run under which it keeps the `ScheduleFields` that its document lacks. */
+/** Key in a workflow run's memo for the `ScheduleFields` that its document lacks. */
 export const SCHEDULE_MEMO = 'feitianSchedule';
 
 export interface RunIdentity {
@@ -17,7 +20,7 @@ export interface RunIdentity {
   quotaGroup: string;
   date: string;
   period: string;
-  /** A line of a crontab, with its time zone. */
+  /** A cron expression, prefixed with its time zone. */
   schedule?: string;
   parameters: Record<string, string>;
   isDated: boolean;
@@ -25,19 +28,19 @@ export interface RunIdentity {
 }
 
 export interface RunStart {
-  /** The time of its schedule, or else of its start. */
+  /** The scheduled start time, or the actual one for an unscheduled run. */
   plannedMs: number;
   hasParent: boolean;
   memo?: Fields | undefined;
 }
 
-/** A document without dates stays as it is, since these fields would make placeholders of its braces. */
+/** Adds the memo's schedule fields to a dated document. In an undated one, they would turn literal braces into placeholders. */
 export const withScheduleFields = (document: unknown, memo: Fields | undefined): unknown =>
   isDated(document) ? { ...(memo?.[SCHEDULE_MEMO] as ScheduleFields | undefined), ...document } : document;
 
 const textOr = (value: unknown, standard: string): string => (typeof value === 'string' && value !== '' ? value : standard);
 
-/** The document need not be valid. */
+/** Derives a run's identity from its document, which need not be valid. */
 export function identityOf(document: unknown, { plannedMs, hasParent, memo }: RunStart): RunIdentity {
   const fields: Fields = { ...(memo?.[SCHEDULE_MEMO] as ScheduleFields | undefined), ...(typeof document === 'object' ? document : {}) };
   const timetable = timetableOf(fields);
@@ -51,7 +54,7 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
     ...(timetable.cron ? { schedule: `TZ=${timetable.timezone} ${(fields.schedule as { cron: string }).cron}` } : {}),
     parameters: Object.fromEntries(parameters.filter(([, value]) => typeof value === 'string')),
     isDated: isDated(document),
-    // The jobs of a backfill have dates, and are no steps of it.
+    // An undated child workflow is a pipeline step. A backfill's jobs have dates, so they are not.
     isStep: hasParent && !isDated(document),
   };
 }

@@ -9,7 +9,7 @@ import { Position } from '../../datasets/core/cursor.ts';
 const VARINT_BYTES_MAX = 5;
 export const RECORD_HEADER_BYTES_MAX = 2 * VARINT_BYTES_MAX;
 
-/** Writes one record at `at`; the caller must ensure that there is room. @returns the position after it. */
+/** Writes one record at `at`; the caller must ensure that it fits. @returns the position after it. */
 export function writeRecord(
   key: Uint8Array,
   keyStart: number,

@@ -1,6 +1,6 @@
 /**
- * The file in which an attempt stores its output for a range shuffle. When it is written, nobody knows yet which keys each reader will get. So it is one sorted
- * run, with samples of its keys at even distances. They serve twice: to choose the ranges of keys, and to find a range in the run.
+ * The file in which an attempt stores its output for a range shuffle. The key ranges of the readers are not known when it is written, so it is one
+ * sorted run with evenly spaced key samples. The samples are used to choose the ranges, and as a sparse index of the run.
  *
  *     file    = run samples footer
  *     samples = (offset of a record: u64, length: u8, first bytes of its key){n}
@@ -11,13 +11,13 @@ import { RunCursor } from './run.ts';
 import { corrupt, FOOTER_BYTES, readFooter, readU64, writeFooter, writeU64 } from './shuffle-footer.ts';
 
 const VERSION = 2;
-/** Keys that begin with the same bytes, as many as this, are never separated. */
+/** Sampled keys are truncated to this length, so keys that share a prefix this long always fall in the same range. */
 export const SAMPLE_KEY_BYTES_MAX = 128;
-/** When there are more, every second one is dropped. Enough for ranges whose lengths differ by a few percent. */
+/** At this limit every second sample is dropped. It is enough to balance ranges to within a few percent. */
 const SAMPLES_MAX = 1_024;
 
 export interface Sample {
-  /** Where the record begins in the run. */
+  /** Byte offset of the record in the run. */
   offset: number;
   key: Uint8Array;
 }
@@ -30,10 +30,10 @@ export interface SampledRun {
 /** Takes samples while a run is written. */
 export class Sampler {
   #samples: Sample[] = [];
-  /** Every record at first, so that a few of them can be divided too. */
+  /** Minimum bytes between samples. Initially every record is sampled, so that small outputs can be divided too. */
   #distance = 1;
 
-  /** @returns the position from which on the next sample is wanted */
+  /** Samples the record at `offset`. @returns the offset at which the next sample is due */
   take(offset: number, key: Uint8Array, start: number, end: number): number {
     if (this.#samples.length === SAMPLES_MAX) {
       this.#samples = this.#samples.filter((_, i) => i % 2 === 0);
@@ -43,7 +43,7 @@ export class Sampler {
     return offset + this.#distance;
   }
 
-  /** What follows the run in the file. */
+  /** Encodes the samples and the footer, which follow the run in the file. */
   tail(runBytes: number): Uint8Array {
     const tail = new Uint8Array(this.#samples.reduce((sum, { key }) => sum + 9 + key.length, FOOTER_BYTES));
     const view = viewOf(tail);
@@ -79,16 +79,16 @@ export function decodeSamples(tail: Uint8Array, fileBytes: number): SampledRun |
   return { length: indexOffset, samples };
 }
 
-/** The part of the run that contains the first record whose key is not before `bound`. If there is none in it, that is the record after the part. */
+/** The byte range between two samples in which to search for the first key >= `bound`. That key is in the range or right after it. */
 export function partAround({ length, samples }: SampledRun, bound: Uint8Array): { offset: number; length: number } {
-  // A sample may be only the beginning of its key. A bound is a sample too, so it is no longer than that, and both compare with it alike.
+  // A sample may be a truncated key. A bound is itself a sample and no longer, so it compares the same with both.
   const after = samples.findIndex(({ key }) => compareKeys(key, bound) >= 0);
   const next = after < 0 ? samples.length : after;
   const offset = samples[next - 1]?.offset ?? 0;
   return { offset, length: next === 0 ? 0 : (samples[next]?.offset ?? length) - offset };
 }
 
-/** The position of the first record in a part of a run whose key is not before `bound`; the end of the part if there is none. */
+/** The offset of the first record in `part` whose key is >= `bound`, or the end of `part` if there is none. */
 export function positionOf(part: Uint8Array, bound: Uint8Array): number {
   const cursor = new RunCursor(part);
   let position = 0;

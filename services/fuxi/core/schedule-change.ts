@@ -1,6 +1,6 @@
 /**
- * What a change of its times does to the runs of a schedule. The old times count up to now, and the new ones from now on. So the present day, week, month or year
- * can get fewer runs than either schedule has in it, or more.
+ * Finds the runs that a schedule change skips or repeats. The old schedule applies until the change and the new one afterwards, so the current day,
+ * week, month or year can get fewer or more runs than either schedule has.
  */
 import type { Cron } from '../../base/cron.ts';
 import { dateOf, localMsOf, type Timetable } from '../../base/timetable.ts';
@@ -8,9 +8,9 @@ import { dateOf, localMsOf, type Timetable } from '../../base/timetable.ts';
 const DAY_MS = 86_400_000;
 
 export interface ScheduleChange {
-  /** Dates of the new schedule that have passed, and for which the old one had not run yet. */
+  /** Past dates of the new schedule that the old schedule had not run yet. */
   leftOut: string[];
-  /** A date of the new schedule for which the old one has run already. */
+  /** An upcoming date of the new schedule whose period the old schedule has already run. */
   repeated?: string;
 }
 
@@ -27,7 +27,7 @@ export function scheduleChange(before: Timetable, after: Timetable, nowMs: numbe
   return { leftOut: lacking > 0 ? past.slice(-lacking) : [], ...(repeats ? { repeated: newDates[past.length]! } : {}) };
 }
 
-/** The first and the last day of the span around a date after which the times of a schedule repeat. Weeks begin on Monday. */
+/** The first and last day of the schedule's cycle (day, week, month or year) that contains `date`. Weeks begin on Monday. */
 function cycleOf({ days, months, weekdays }: Cron, date: string): [first: string, last: string] {
   const dayMs = localMsOf(date.slice(0, 10));
   const day = new Date(dayMs);

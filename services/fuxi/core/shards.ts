@@ -4,8 +4,8 @@
  */
 export const SHARD_INSTANCES_MAX = 1_000;
 /**
- * Tasks of jobs with more instances have workflows of their own. An instance costs up to 7 events, and a history should stay below 10,000. Only such workflows
- * read facts about instances from a file, so the plan of a smaller task has them itself.
+ * In a job with more instances, tasks run as child workflows: an instance costs up to 7 events, and a history should stay below 10,000. Only child
+ * workflows read instance facts from a file, so the plan of a smaller task has them inline.
  */
 export const INSTANCES_IN_JOB_MAX = 200;
 /**

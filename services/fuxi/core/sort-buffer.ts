@@ -23,7 +23,7 @@ export class SortBuffer {
   readonly #bytesMax: number;
   readonly #partitionCount: number;
 
-  /** `arena`: memory for keys and values. @default it grows */
+  /** `arena`: preallocated memory for keys and values. By default a small buffer that grows. */
   constructor(partitionCount: number, bytesMax: number, arena: Uint8Array = allocate(1 << 16)) {
     this.arena = arena;
     this.#partitionCount = partitionCount;

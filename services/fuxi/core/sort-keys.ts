@@ -28,7 +28,7 @@ export interface KeyOrder {
 }
 
 const KEY_BYTES = 4;
-/** The upper 32 bits are for the key. Of the lower ones, 26 are for the position, and 3 above them for the number of bytes. */
+/** Layout of a code: the upper 32 bits are key bytes. Of the lower 32, 26 are the position, and the 3 above them the byte count. */
 const PLACE_BITS = 26;
 const PLACES = 2 ** PLACE_BITS;
 /** Measured on words: insertion sort is faster than another pass for groups up to this size. */
@@ -57,7 +57,7 @@ function byPartition({ partitions, count }: Keys, partitionCount: number): KeyOr
 
 interface Scratch {
   codes: BigUint64Array;
-  /** The same memory. Each code has its lower half first, as on all processors that Node supports. */
+  /** A 32-bit view of `codes`. The lower half of each code comes first (little-endian), as on all processors that Node supports. */
   halves: Uint32Array;
   entries: Uint32Array;
 }

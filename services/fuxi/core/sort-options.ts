@@ -1,4 +1,4 @@
-/** The options of the operator `sort`, as they stand in a job document. */
+/** The options of the operator `sort` in a job document. */
 import { z } from 'zod';
 
 const sortKeySchema = z.strictObject({
@@ -37,7 +37,7 @@ export interface SortOrder {
   unique: boolean;
 }
 
-/** Fills in what the options leave out. */
+/** Converts parsed options to a `SortOrder`, filling in defaults. */
 export function sortOrder({
   keys = [{ start: 0, numeric: false }],
   separator,

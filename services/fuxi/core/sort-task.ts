@@ -1,6 +1,6 @@
 /**
- * A task with the operator `sort` becomes two. `<task>.parts` sorts each part of the input, and the task itself merges one range of keys in each instance. So
- * its outputs, one after the other, are sorted. No task of a document can have a name with a point.
+ * A task with the operator `sort` becomes two. `<task>.parts` sorts each part of the input, and the task itself merges one key range per instance, so
+ * its concatenated outputs are sorted. The name can't collide, because task names in a document can't contain a dot.
  */
 import { issueProblems } from '../../base/problems.ts';
 import type { RecordFormat } from '../../datasets/contract.ts';
@@ -16,7 +16,7 @@ export function parseSort(options: unknown, at: string, refuse: Refuse): SortPro
   return { operator: 'sort', order: sortOrder(parsed.data ?? sortOptionsSchema.parse({})), format: { kind: 'lines' } };
 }
 
-/** Call when the input and the output of the task are known. */
+/** Splits a sort task into its two tasks. Call once its pipes are connected. */
 export function splitSort(task: Task, program: SortProgram, refuse: Refuse): Task[] {
   const { name, input, output } = task;
   if (input.kind !== 'files' || output.kind !== 'files') {

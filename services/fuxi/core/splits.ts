@@ -13,7 +13,7 @@ export interface InputFile {
   splitBytes: number;
   /** The file can only be read from its beginning, for example because it is compressed, so it is a single split. */
   whole?: boolean;
-  /** The file is one record, also if it is empty. */
+  /** The whole file is one record, even if it is empty. */
   record?: boolean;
   /** Nodes that store its chunks, by offset. */
   chunks: { offset: number; length: number; nodes: string[] }[];
@@ -32,8 +32,8 @@ export interface RangeFacts {
 }
 
 /**
- * Each file takes requests to Pangu, however small it is, so many small files are spread over several instances. Where each file is a record, a program works
- * on each by itself, which can take long.
+ * Files per instance. Even a small file costs requests to Pangu, so many small files are spread over several instances. RECORDS_MAX applies if each
+ * file is one record, which a program may take long to process.
  */
 const FILES_MAX = 500;
 const RECORDS_MAX = 50;
@@ -65,7 +65,7 @@ export function planSplits(files: readonly InputFile[], instances: number | 'aut
   return { splits: { files: files.map((file) => file.path), instances: packed }, ...factsOf(files, packed) };
 }
 
-/** @param instances the ranges that each of them reads */
+/** Computes the input size and the preferred nodes of each instance. `instances` has the ranges that each one reads. */
 export function factsOf(files: readonly Pick<InputFile, 'chunks'>[], instances: readonly Range[][]): RangeFacts {
   const nodes = [...new Set(files.flatMap((file) => file.chunks.flatMap((chunk) => chunk.nodes)))].sort();
   const nodeIndex = new Map(nodes.map((node, index) => [node, index]));
@@ -102,7 +102,7 @@ function pack(ranges: Range[], files: readonly InputFile[]): Range[][] {
   return packed;
 }
 
-/** If a file ends this near to the end of a part, as a share of the part, the part ends with the file. So nobody reads a few bytes of another file. */
+/** A part boundary snaps to a file boundary within this fraction of a part, so that no instance reads just a few bytes of a file. */
 const NEAR = 0.05;
 
 /** Divides all bytes, one file after the other, into equal parts, one for each instance. */
@@ -143,7 +143,7 @@ function endOfPart(files: readonly InputFile[], starts: readonly number[], part:
   return files[low]!.whole || Math.abs(nearest - wanted) <= NEAR * part ? nearest : Math.round(wanted);
 }
 
-/** The position of the last chunk that begins at `offset` or before. A large file has many chunks and many ranges, so it is found by bisection. */
+/** Binary search for the index of the last chunk that begins at or before `offset`. A large file has many chunks and ranges. */
 function chunkAt(chunks: InputFile['chunks'], offset: number): number {
   let [low, high] = [0, chunks.length];
   while (high - low > 1) {

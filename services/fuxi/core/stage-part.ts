@@ -1,9 +1,9 @@
-/** What each instance of a stage reads, by the plan of its query. */
+/** Derives the input of each instance of a stage from the query plan. */
 import type { QueryPlan, QueryStage, QueryTablePlan } from '../query-contract.ts';
 import { inputFilesOf } from './attempt-inputs.ts';
 import type { Range } from './splits.ts';
 
-/** What an instance reads of a table. If the stage has only one instance, that reads all of it. */
+/** The part of a table that one instance reads. A stage with a single instance reads the whole table. */
 export function partOfTable(table: QueryTablePlan, { instances }: QueryStage, instance: number): QueryTablePlan {
   const isShared = instances === 'all' && table.instances.length > 1;
   return { ...table, instances: [isShared ? table.instances[instance]! : table.instances.flat()] };
@@ -21,7 +21,7 @@ export function filesOfStage(plan: QueryPlan, name: string, instance: number): s
   return tablesOfStage(plan, stage).flatMap((table) => inputFilesOf(partOfTable(table, stage, instance), 0));
 }
 
-/** The ranges of bytes that an instance reads of a table. Where row groups lie in a file is not known, so each counts as much as any other. */
+/** The byte ranges that an instance reads of a table. For Parquet they are estimates that assume row groups of equal size. */
 export function rangesOfPart(table: QueryTablePlan, stage: QueryStage, instance: number): Range[] {
   const [ranges] = partOfTable(table, stage, instance).instances;
   if (table.format !== 'parquet') return ranges!;
@@ -33,7 +33,7 @@ export function rangesOfPart(table: QueryTablePlan, stage: QueryStage, instance:
   });
 }
 
-/** Why a task can't run a stage. Rows would be missing, or be read twice. @param sources the tasks that it reads from */
+/** Explains why a task does not match a stage, so that rows would be missed or read twice. `sources`: the tasks that it reads. */
 export function stageProblem(plan: QueryPlan, name: string, instances: number | 'auto', sources: readonly string[]): string | undefined {
   const stage = plan.stages.find((each) => each.name === name);
   if (!stage) return 'there is no such stage';

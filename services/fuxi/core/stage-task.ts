@@ -1,6 +1,6 @@
 /**
- * The operator `query` runs one stage of a query (query-contract.ts). Services make such tasks, and people don't. The plan of the query says which files a stage
- * reads, and which rows it takes from other stages. So its pipes only say which tasks come before it, and where the result goes.
+ * The operator `query` runs one stage of a query (query-contract.ts). Only services create such tasks. The query plan says which files a stage reads,
+ * and which rows it takes from other stages. So its pipes only define the order of the tasks, and the destination of the result.
  */
 import { z } from 'zod';
 import { issueProblems } from '../../base/problems.ts';
@@ -10,7 +10,7 @@ import type { OneDestination, Task } from './document.ts';
 
 type Refuse = (path: string, message: string) => void;
 
-/** Only services write there. Whoever could name another file could read the files that it names. */
+/** Plans must be in the directory that only services can write. A user-supplied plan could name any files, and read them. */
 const PLAN_PATH = new RegExp(`^pangu://[^/]+${QUERIES_DIRECTORY}(/[A-Za-z0-9_-][A-Za-z0-9_.-]*)+$`);
 const optionsSchema = z.strictObject({
   plan: z.string().regex(PLAN_PATH, `must be a file below ${QUERIES_DIRECTORY}`),
@@ -23,7 +23,7 @@ export function parseStage(options: object | undefined, at: string, refuse: Refu
   return { operator: 'query', plan: '', stage: '', ...parsed.data };
 }
 
-/** Call when the input and the output of the task are known. @param tasks of the document */
+/** Validates a stage task once its pipes are connected. `tasks`: all tasks of the document. */
 export function checkStage(
   { name, instances, input, output }: Task,
   tasks: Readonly<Record<string, { run: { operator?: string | undefined } }>>,

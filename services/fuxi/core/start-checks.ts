@@ -1,4 +1,4 @@
-/** What `feitian job` checks of a document and its schedule, for jobs that a Temporal client has started. */
+/** The checks of `feitian job` on a document and its schedule, repeated for jobs that a plain Temporal client has started. */
 import type { Problem } from '../../base/problems.ts';
 import { localMsOf, timetableOf } from '../../base/timetable.ts';
 import { parseJob } from './document.ts';
@@ -6,14 +6,14 @@ import { type Fields, isDated, mentionsDate, mentionsHour } from './job-dates.ts
 import type { ScheduleFields } from './run-identity.ts';
 
 const YEAR_MS = 365 * 86_400_000;
-/** The clock of a client can be ahead of Temporal's. */
+/** Allowed clock skew: a client's clock can be ahead of Temporal's. */
 const CLOCKS_APART_MS = 60_000;
 
 export const hasUnfilledDate = (document: unknown): boolean => !isDated(document) && mentionsDate(document);
 
 const needsDate = (document: Fields): boolean => mentionsDate(document) || ['after', 'due'].some((field) => document[field] !== undefined);
 
-/** Mistakes of a document that is started again and again. @param schedule undefined if it can't be read */
+/** Problems of a document that a schedule starts repeatedly. `schedule` is undefined if it can't be read. */
 export function scheduledProblems(document: Fields, schedule: ScheduleFields | undefined): Problem[] {
   if (document.date !== undefined) return [{ path: 'date', message: 'would be the same in all runs of the schedule; remove it' }];
   if (hasUnfilledDate(document)) {
@@ -27,19 +27,19 @@ export function scheduledProblems(document: Fields, schedule: ScheduleFields | u
   return [{ path: 'timezone', message: 'is missing, and the schedule that has started this job is gone, so its date is unknown; add it' }];
 }
 
-/** With Temporal's older `cronSchedule`, a run is created when the one before ends, and is not told the time that it is for. */
+/** Temporal's older `cronSchedule` creates each run when the previous one ends, and does not pass it the scheduled time. */
 export const cronWorkflowProblems = (document: Fields): Problem[] =>
   needsDate(document)
     ? [{ path: '', message: 'uses its date, which is unknown in a workflow with a "cronSchedule"; start it with a Temporal Schedule' }]
     : [];
 
-/** Whether a second run for a local time that comes twice would repeat the work of the first. A job that only keeps something fresh goes on. */
+/** Whether a second run in a repeated hour would duplicate the first one's work. A job that merely refreshes data runs both times. */
 export function runsOncePerDate(document: Fields): boolean {
   const { cron } = timetableOf(document);
   return mentionsHour(document) || (cron !== undefined && cron.hours.length < 24);
 }
 
-/** For a job that no schedule has started. */
+/** Notes for the user about a job that was not started by a schedule. */
 export const unscheduledNotes = (document: Fields): string[] => [
   ...(hasUnfilledDate(document)
     ? ['{date} and {hour} stay plain text here; to fill them in, add a "timezone" or a "date" to the document']
@@ -49,7 +49,7 @@ export const unscheduledNotes = (document: Fields): string[] => [
     : []),
 ];
 
-/** For a job of a schedule that `feitian job` has not made. */
+/** Notes for the user about a job whose schedule was not created by `feitian job`. */
 export function scheduleNotes(document: Fields, schedule: ScheduleFields, plannedMs: number): string[] {
   const timetable = timetableOf(schedule);
   const nowMs = localMsOf(timetable.dateAt(plannedMs));
@@ -66,7 +66,7 @@ export function scheduleNotes(document: Fields, schedule: ScheduleFields, planne
   ];
 }
 
-/** What would make each job of a backfill fail, or run for a period that has no data yet. */
+/** Validates a backfill: finds an invalid job document, future dates, which have no data yet, and duplicate dates. */
 export function backfillProblems(job: Fields, dates: readonly string[], nowMs: number): Problem[] {
   const parsed = parseJob({ ...job, date: dates[0] });
   if (!parsed.ok) return parsed.problems.map(({ path, message }) => ({ path: path === '' ? 'job' : `job.${path}`, message }));

@@ -46,7 +46,7 @@ export class SumTable {
     return this.#used + this.count * ENTRY_BYTES;
   }
 
-  /** Adds `value` to the sum of a key. @returns false if the key is new and there is no room for it. */
+  /** Adds `value` to the sum of a key. @returns false if the key is new and the table is full. */
   add(buffer: Uint8Array, start: number, end: number, value: number): boolean {
     const hash = hashBytes(buffer, start, end) | 0;
     const slots = this.#slots;

@@ -1,7 +1,7 @@
 import type { InputFormat } from '../../datasets/contract.ts';
 import type { TableOptions } from '../contract.ts';
 
-/** Why a source can't have these options of a table. `others`: those of another source of the same input. */
+/** Explains why a source's `table` options are invalid. `others`: the options of an earlier source of the same input, if any. */
 export function tableProblem(
   { kind }: InputFormat,
   table: TableOptions | undefined,

@@ -1,4 +1,4 @@
-/** Where the instances of a task read and write, while the job runs: in the private directory of its run, as planned. */
+/** Resolves the input and output locations of a task from the job's plan, within the private directory of its run. */
 import { type OneOutput, outputDirectory, outputsOf, rangesDirectory, type TaskInput, type TaskOutput, type Winners } from '../contract.ts';
 import { type Job, type OneDestination, outputTo, type Task } from './document.ts';
 import type { PlannedJob } from './planned-job.ts';
@@ -9,7 +9,7 @@ interface PlannedRun {
   planned: PlannedJob;
 }
 
-/** `winners`: of each task that this one reads. */
+/** Builds a task's input. `winners` returns the winning attempts of each task that this one reads. */
 export function inputOf({ runId, job, planned }: PlannedRun, { name, input }: Task, winners: (source: string) => Winners): TaskInput {
   const { splits, instances } = planned.tasks[name]!;
   if (input.kind === 'none') return { kind: 'none' };

@@ -42,16 +42,16 @@ export interface TaskMasterOptions {
   backup: BackupRule;
   /** The first attempt's number. @default 1 */
   firstAttempt?: number;
-  /** All instances start at once, each in a container of its own. */
+  /** Gang scheduling: all instances start at once, each in its own container. */
   gang?: boolean;
-  /** Whether a missing program fails the task at once. It is called when a program is missing. @default it is retried like any failed attempt */
+  /** Whether a missing program fails the task at once. Called only when one is missing. @default it is retried like any failure */
   missingProgramIsFatal?: () => boolean;
   /**
-   * Whether no attempt starts while a lost input is being produced again. Most instances read that input too, and the repair needs the containers. It is called
-   * while an instance waits for a repair. @default instances that have not tried to read the lost input start
+   * Whether new attempts are held back while a lost input is reproduced, because most instances read that input too, and the repair needs the
+   * containers. Called only while an instance awaits a repair. @default instances that have not hit the lost input still start
    */
   waitsForRepair?: () => boolean;
-  /** Whether a program that fails twice in the same words fails the task. It is called when one has. @default it gets all of its attempts */
+  /** Whether the same error message twice fails the task. Called only when that happens. @default all attempts are used */
   sameFailureIsFatal?: () => boolean;
   /** See `batchSize`. */
   hasCurrentBatches?: () => boolean;
@@ -60,7 +60,7 @@ export interface TaskMasterOptions {
 export type { Attempt, Batch } from './batch.ts';
 export type { Decisions } from './decisions.ts';
 
-/** `isLeaving`: others need it, so it starts no other batch. */
+/** `isLeaving`: the container is being preempted, so it starts no further batch. */
 interface HeldContainer {
   container: Container;
   batch?: number;
@@ -118,7 +118,7 @@ export class TaskMaster {
     }
   }
 
-  /** Attempts that are killed for this run again. They do not count as failed. */
+  /** Handles a preemption. Attempts that are killed for it run again, and do not count as failed. */
   giveBack({ containers, reason, kill }: GiveBackSignal, nowMs: number): void {
     for (const id of containers) {
       const held = this.#containers.get(id);
@@ -200,7 +200,7 @@ export class TaskMaster {
     this.#note(nowMs, 'asked', `instance ${index} on ${nodes.join(' and ')} is killed and starts again, as a user asked for it`);
   }
 
-  /** Decisions since the last call. */
+  /** Returns the decisions made since the last call. */
   takeNews(): Decision[] {
     return this.#news.splice(0);
   }
@@ -409,7 +409,7 @@ export class TaskMaster {
         result.code,
         `instance ${instance.index} failed ${times(instance.counted)}, the last time on ${node}: ${result.message}`,
       );
-    // Whoever asks for more attempts expects failures that pass.
+    // A user who raises `maxAttempts` expects transient failures, so the rule does not apply then.
     const isBug =
       isExplained(result.code, result.message) &&
       gistOf(result.message) === instance.lastFailure &&
@@ -475,7 +475,7 @@ export class TaskMaster {
     if (held) delete held.batch;
   }
 
-  /** The task fails, unless it has already failed for another reason. */
+  /** Fails the task, unless it has already failed for another reason. */
   giveUp(code: FuxiCode, message: string): void {
     this.#failure ??= { code, message };
   }
