@@ -10,7 +10,7 @@ const between = { cluster: z.string(), from: z.string(), to: z.string() };
 
 const PEER = { operation: 'peer', on: wholeOf('nuwa') } as const;
 
-/** A stream takes messages of at most 4 MiB, so larger deliveries are cut. */
+/** A stream takes messages of at most 4 MiB, so larger deliveries are split into pieces. */
 export const PIECE_BYTES_MAX = 1024 * 1024;
 /** `more`: the next piece belongs to the same delivery. */
 const pieceSchema = z.object({ bytes, more: z.boolean(), voter: z.boolean() });
@@ -28,7 +28,7 @@ export const nuwaPeerService = defineService('nuwaPeer', {
       request: z.object({ ...between, address: z.string(), voter: z.boolean().optional(), messages: bytes }),
       access: PEER,
     }),
-    /** The same as many calls of `deliver`, without their replies. The receiver sends one message when it begins to read. Older servers lack it. */
+    /** Streaming form of `deliver`, without replies. The receiver sends one message when it begins to read. Older servers lack this method. */
     pipe: streamMethod({
       request: z.object({ ...between, address: z.string() }),
       up: pieceSchema,
@@ -51,7 +51,7 @@ export const nuwaPeerService = defineService('nuwaPeer', {
      * restart.
      */
     consent: idempotentMethod({ request: z.object(between), access: PEER }),
-    /** Answers only when this server stops. So the caller notices at once when it stops or crashes. */
+    /** Liveness watch: answers only when this server stops, so the caller notices a stop or a crash at once. */
     attend: method({ request: z.object(between), access: PEER }),
   },
 });

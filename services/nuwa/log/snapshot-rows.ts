@@ -97,7 +97,7 @@ export class NodeRowsWriter {
     }
   }
 
-  /** Writes the number of a known text, or the next number and the text itself. */
+  /** Dictionary-encodes a string: writes its number if it is known, otherwise the next number and the string itself. */
   #text(text: string): void {
     const known = this.#texts.get(text);
     this.#writer.uint(known ?? this.#texts.size);

@@ -16,7 +16,7 @@ export function changeMembers(nuwa: NuwaContext): ServiceHandlers<typeof nuwaSer
   };
 }
 
-/** Asks only on a confirmed leader, whose configuration is current. */
+/** Gets a learner's consent to its promotion, after a linearizable read has confirmed that this server leads and so has the current configuration. */
 async function consented(nuwa: NuwaContext, id: string): Promise<void> {
   if (nuwa.group.leader !== nuwa.group.id) return; // changeMembers refuses it with NotLeader
   await look(nuwa, false, () => {});

@@ -12,12 +12,12 @@ import type { Watchers } from '../watchers.ts';
 import type { KeptDoor } from '../zookeeper/keep-door.ts';
 import type { Answers } from './answers.ts';
 
-/** What all operations need. */
+/** The state of a server that its RPC handlers share. */
 export interface NuwaContext {
   readonly group: Group;
   readonly watchers: Watchers;
   readonly clock: Clock;
-  /** The founding of a new group. */
+  /** Set while or after this server bootstraps a new group. */
   readonly founder?: Pick<Founder, 'waitsFor'>;
   readonly answers: Answers;
   /** State of the ZooKeeper port; undefined if it is not enabled. */
@@ -41,10 +41,10 @@ function assertNoSystemNode({ path, sequential }: Create): void {
 }
 
 /**
- * A session belongs to the key that opened it. So a client that learned its id, for example from a node that it owns, cannot use it. Sessions of
- * ZooKeeper clients, which have a password, cannot be used here at all. The owner never changes, so the local state is enough to decide. If the
- * session is unknown here, a linearizable read looks for it.
- * Errors: NoSession, as if it did not exist, so that a caller whose key was replaced opens a new one.
+ * Checks that the session belongs to the caller's key, so that a client that learned its id, for example from an ephemeral node, cannot use it.
+ * Sessions of ZooKeeper clients, which have a password, cannot be used here at all. The owner never changes, so the local state is enough to decide.
+ * If the session is unknown here, a linearizable read looks it up. Errors: NoSession, as if it did not exist, so that a caller whose key was replaced
+ * opens a new one.
  */
 export function assertOwnSession(nuwa: NuwaContext, session: string, caller: Caller): Promise<void> | undefined {
   // Without authentication, sessions have no owner to check.
@@ -80,7 +80,7 @@ export function submit({ group, answers }: NuwaContext, command: Command): Promi
   });
 }
 
-/** Reads the tree when the read is linearizable, or at once with `stale`. */
+/** Calls `read` with the tree once the read is linearizable, or at once with `stale`. */
 export function look<Seen>({ group, answers }: NuwaContext, stale: boolean | undefined, see: (state: TreeState) => Seen): Promise<Seen> {
   return new Promise((resolve, reject) => {
     const ready = (ok: boolean): void => {
@@ -105,7 +105,7 @@ export function findNode(state: TreeState, path: string): TreeNode {
   throw new NuwaError('NoNode', `${path} does not exist`, { details: { revision: state.revision } });
 }
 
-/** A single server that cannot write will not recover, so clients should not retry. */
+/** The error when the group gives no result. A single server that cannot write will not recover, so its clients get Unwritable and do not retry. */
 export function away(group: Group): Error {
   if (!group.writable && group.alone) return new NuwaError('Unwritable', `${group.id} can no longer write its log`);
   return unavailable(group);

@@ -7,9 +7,10 @@ import { assertOwnSession, findNode, holderOf, look, type NuwaContext, submit, s
 import { poll } from './poll.ts';
 import { status } from './status.ts';
 
-/** Half of Kuafu's limit for a body, because the caller decodes it on its event loop. */
+/** Size of one page of a listing: half of Kuafu's limit for a body, because the caller decodes it on its event loop. */
 const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 
+/** The RPC handlers of the `nuwa` service. The longer ones have their own files. */
 export function handlersOf(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService> {
   const { group } = nuwa;
   return {

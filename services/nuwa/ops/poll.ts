@@ -8,8 +8,9 @@ const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 const MARGIN_MS = 200;
 
 /**
- * Answered from the state of this server, which may lag behind others. If a watcher has seen a later revision elsewhere, the poll waits until
- * this server has reached it. A server that is cut off from its group returns an error, so that the watcher moves to another one.
+ * The long poll behind watches. It is answered from the state of this server, which may lag behind others. If a watcher has seen a later revision
+ * elsewhere, the poll waits until this server has reached it. A server that is cut off from its group returns an error, so that the watcher moves to
+ * another one.
  */
 export function poll(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['poll'] {
   const { group, watchers } = nuwa;

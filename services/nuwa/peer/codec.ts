@@ -217,7 +217,7 @@ function readConfig(reader: BytesReader): GroupConfig {
   return { members };
 }
 
-/** Copies the data, because an entry stays in memory much longer than its message, which may have many more. */
+/** Copies an entry's data, because the entry stays in memory much longer than its message, which may hold many more entries. */
 function copyOf(bytes: Uint8Array): Uint8Array {
   return Buffer.from(bytes);
 }

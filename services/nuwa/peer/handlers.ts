@@ -12,7 +12,7 @@ import { readPipe } from './pipe.ts';
 export interface PeerReceiver {
   readonly cluster: string;
   readonly id: ServerId;
-  /** Aborts when this server no longer takes part. */
+  /** Aborts when this server leaves its group. */
   readonly leaving: AbortSignal;
   /** `voter`: whether `from` believes that this server is a voter. */
   receive(from: ServerId, address: string, messages: readonly PeerMessage[], voter: boolean): void;
@@ -22,7 +22,7 @@ export interface PeerReceiver {
 }
 
 export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuwaPeerService> {
-  // Each peer has two calls that wait for it.
+  // Each peer has two open calls that listen to this signal.
   setMaxListeners(0, receiver.leaving);
   const assertMeant = (cluster: string, to: string): void => {
     if (cluster === receiver.cluster && to === receiver.id) return;
@@ -40,7 +40,7 @@ export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuw
     }
     receiver.receive(from, address, decoded, voter);
   };
-  /** Resolves when the call has ended, or this server no longer takes part. */
+  /** Resolves when the call has ended, or this server leaves its group. */
   const over = (signal: AbortSignal): Promise<void> =>
     new Promise((resolve) => {
       const end = (): void => {

@@ -41,13 +41,13 @@ const ATTEND_PAUSE_MS = 200;
 const PIPE_PAUSE_MS = 5_000;
 
 /**
- * The connection to one peer. The messages of one turn are sent in one call. Messages arrive in order, so that requests of a client are processed
- * in order. So when a call fails, the messages after it are dropped, and calls are sent one at a time until one succeeds.
+ * The connection to one peer. The messages of one turn are sent in one call. Messages arrive in order, so that requests of a client are processed in
+ * order. So when a call fails, the messages after it are dropped, and calls are sent one at a time until one succeeds.
  *
- * Once a call has succeeded, a pipe takes the place of the calls (pipe.ts). If it ends, calls are used again.
+ * Once a call has succeeded, a stream (pipe.ts) replaces the calls. If it ends, calls are used again.
  *
- * There is always a pending call (`attend`) that the peer answers only when it stops. When this call ends, the peer is gone. Without it, this
- * would only be noticed after an election timeout.
+ * There is always a pending call (`attend`) that the peer answers only when it stops. When this call ends, the peer is lost. Without it, this would
+ * only be noticed after an election timeout.
  */
 export class Link {
   readonly to: ServerId;
@@ -133,7 +133,7 @@ export class Link {
     this.#pipeAtMs = clock.monotonicMs() + PIPE_PAUSE_MS;
   }
 
-  /** A pipe also ends when a token does, so this does not mean that the peer is lost. */
+  /** Falls back from the pipe to calls. A pipe also ends when its token expires, so this does not mean that the peer is lost. */
   #leave(pipe: Pipe): void {
     if (this.#pipe !== pipe) return;
     this.#pipe = undefined;

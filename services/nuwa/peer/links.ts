@@ -109,7 +109,7 @@ export class Links {
       this.#links.set(id, made);
       return made;
     } catch (error) {
-      // Somebody sent an invalid address. Continue without a link to it.
+      // The peer or the configuration gave an invalid address. Continue without a link to it.
       this.#links.delete(id);
       log.error({ err: error, to: id, address }, 'nuwa.peer.bad-address');
       return undefined;

@@ -5,10 +5,10 @@ import { type nuwaPeerService, PIECE_BYTES_MAX, type Piece } from '../peer-contr
 type Peer = ServiceClient<typeof nuwaPeerService>;
 type Opening = Parameters<Peer['pipe']>[0];
 
-/** More than the largest request of a client, which one delivery may hold. */
+/** Maximum pieces per delivery: enough for the largest request of a client. */
 const PIECES_MAX = 16;
 
-/** The sending side. */
+/** The sending side of a stream of Raft messages. */
 export class Pipe {
   /** Whether the peer has begun to read. */
   readonly opened: Promise<boolean>;
@@ -27,7 +27,7 @@ export class Pipe {
       );
   }
 
-  /** One at a time. Resolves when there is room for more, not when the messages have arrived. */
+  /** Call it for one delivery at a time. Resolves when there is credit for more, not when the messages have arrived. */
   async send(messages: Uint8Array, voter: boolean): Promise<void> {
     for (let at = 0; at < messages.length; at += PIECE_BYTES_MAX) {
       const end = at + PIECE_BYTES_MAX;

@@ -156,7 +156,7 @@ export class DoubleBarrier implements Barrier {
       ...(mine === undefined ? [] : [{ kind: 'delete' as const, path: mine }]),
     ];
     const { rpc } = this.#context;
-    // Another party ended the round, which is fine, or somebody deleted our node; then the next party that enters deletes `ready`.
+    // Conflict: another party ended the round, which is fine. NoNode: another client deleted our node; the next party to enter deletes `ready`.
     await writeOwn(this.#context, (id) => rpc.transact({ ...id, operations })).catch(ignore('Conflict', 'NoNode'));
   }
 

@@ -15,7 +15,7 @@ import type { RequestId } from '../core/tree/command.ts';
 export interface RecipeContext {
   readonly rpc: NuwaRpc;
   readonly sessions: Sessions;
-  /** Owns the nodes of the recipe, which ends with it. */
+  /** The session that owns the recipe's nodes. The recipe ends with it. */
   readonly session: SessionKeeper;
   readonly watches: Watches;
   readonly log: Logger;

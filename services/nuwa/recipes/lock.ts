@@ -28,7 +28,7 @@ import { childrenOf, makePlace, orAbort, type RecipeContext, removeOwn, untilDel
  *   the session is in jeopardy         `lost` aborts: a third of the TTL is left before another client can get the lock. The lock stays lost,
  *                                      even if the session recovers: release it and lock again
  *   the session has expired            `lost` aborts, and the node is deleted; waiters fail with NoSession
- *   somebody deletes a holder's node   `lost` aborts (NotHeld); a waiter whose node was deleted queues again, at the end
+ *   a client deletes a holder's node   `lost` aborts (NotHeld); a waiter whose node was deleted queues again, at the end
  */
 export async function lock(context: RecipeContext, path: string, options: LockOptions = {}): Promise<HeldLock> {
   const { mode = 'exclusive', holder = '', signal } = options;
@@ -43,7 +43,7 @@ export interface QueueNode {
   token: number;
 }
 
-/** Queues and waits. If it ends without the lock, none of our nodes remain. */
+/** Joins the lock's queue and waits for the lock. If this fails, none of our nodes remain. */
 export function acquire(
   context: RecipeContext,
   path: string,
@@ -84,7 +84,7 @@ function leaveQueue(context: RecipeContext, { path }: QueueNode): void {
   removeOwn(context, path).catch((error: unknown) => context.log.warn({ err: error, path }, 'nuwa.lock.leave-failed'));
 }
 
-/** @returns false if our node was deleted by somebody although our session is alive */
+/** Waits until no earlier node blocks ours. @returns false if another client deleted our node although our session is alive */
 async function untilFirst(context: RecipeContext, path: string, mode: Mode, mine: QueueNode, until: AbortSignal): Promise<boolean> {
   for (;;) {
     const { children, revision } = await childrenOf(context, path, until);
@@ -96,7 +96,7 @@ async function untilFirst(context: RecipeContext, path: string, mode: Mode, mine
   }
 }
 
-/** Undefined for nodes that are not part of a queue. Somebody created them by hand, and they block nobody. */
+/** Undefined for nodes that are not part of a queue. Such nodes were created manually, and block no one. */
 export function modeOf({ path }: Pick<NuwaNode, 'path'>): Mode | undefined {
   const name = path.slice(path.lastIndexOf('/') + 1);
   if (name.startsWith('exclusive-')) return 'exclusive';
@@ -107,10 +107,7 @@ function excludes(earlier: Mode | undefined, mode: Mode): boolean {
   return earlier === 'exclusive' || (earlier === 'shared' && mode === 'exclusive');
 }
 
-/**
- *   held --jeopardy, expiry, its node removed--> lost --release--> released
- *   held --release--> released
- */
+/** A granted lock. It is lost when its session is in jeopardy or expires, or when its node is deleted. Held or lost, it ends with `release`. */
 export class Held implements HeldLock {
   readonly token: number;
   protected readonly context: RecipeContext;
@@ -157,7 +154,7 @@ export class Held implements HeldLock {
   }
 
   /**
-   * Resolves when others can get the lock. If no server answers, it resolves at the latest after the session's TTL and keeps trying in the
+   * Resolves when other clients can get the lock. If no server answers, it resolves after the session's TTL at the latest, and keeps trying in the
    * background.
    */
   async #release(): Promise<void> {
