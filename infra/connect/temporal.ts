@@ -6,7 +6,7 @@ import { temporalFromEnvironment } from '../temporal-config.ts';
 import { answerOn } from '../terminal/answer.ts';
 import { clusterIn } from './cluster.ts';
 
-/** After this time, print what we wait for. */
+/** After this delay, tell the user what the command waits for. */
 const PATIENCE_MS = 2_000;
 
 /** Connects to the Temporal server of the cluster and runs `use`. */
@@ -35,7 +35,7 @@ export function workflowsAddress({ temporal: { ui, namespace } }: ClusterInfo): 
   return base && `${base}/namespaces/${encodeURIComponent(namespace)}/workflows`;
 }
 
-/** The same for one run. */
+/** Address of one workflow run in Temporal's Web UI. */
 export function webAddress(cluster: ClusterInfo, workflowId: string, runId: string): string | undefined {
   const base = workflowsAddress(cluster);
   return base && `${base}/${encodeURIComponent(workflowId)}/${runId}/history`;
@@ -46,5 +46,5 @@ export interface Temporal {
   cluster: ClusterInfo;
 }
 
-/** Verbs that are plain Temporal clients. */
+/** Wraps a command that needs a Temporal client. */
 export const onTemporal = answerOn<Temporal>(({ dir }, use) => withTemporal(dir, (client, cluster) => use({ client, cluster })));

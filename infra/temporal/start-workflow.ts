@@ -1,6 +1,6 @@
 /**
- * Shared by the verbs that start a workflow. Each prints the workflow's id and its page in the Web UI, and with `--wait` or `--watch` stays until
- * the workflow has ended. All are plain Temporal clients: any other client can start the same workflows.
+ * Shared by the commands that start a workflow. Each prints the workflow's id and Web UI address, and with `--wait` or `--watch` waits for its end.
+ * They are plain Temporal clients: any other client can start the same workflows.
  */
 import { randomBytes } from 'node:crypto';
 import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId, WorkflowStartOptions } from '@temporalio/client';
@@ -35,7 +35,7 @@ export function startWorkflow(
   return client.workflow.start(type, { taskQueue: FEITIAN_QUEUE, workflowId, args: [document], staticSummary: workflowId, ...options });
 }
 
-/** What a verb prints of a workflow that it started. */
+/** The fields that a command prints for a workflow that it has started. */
 export interface Started {
   id: string;
   runId?: string;
@@ -54,11 +54,11 @@ export function tellStarted(started: Started, { json }: VerbOptions): void {
   else print(started.ui ? `${started.id}\n${started.ui}` : started.id);
 }
 
-/** How workflows of one kind are followed. */
+/** How to wait for one kind of workflow. */
 export interface Following {
   /** Waits for the end and prints the result. */
   untilEnd(handle: WorkflowHandle, started: Started, options: StartOptions, at: Temporal): Promise<void>;
-  /** Without `--wait`: looks at the beginning. @returns whether the workflow has ended already, so that its end is printed. */
+  /** Without `--wait`, watches only the start of the workflow. @returns whether it has already ended, so that its result is printed */
   hasEndedEarly?(handle: WorkflowHandle): Promise<boolean>;
 }
 
@@ -84,11 +84,11 @@ interface End<Progress, Result> {
   result?: Result;
 }
 
-/** Makes `untilEnd` for workflows with a result and the query `progress`. The exit code is 1 if the workflow failed or its result is not good. */
+/** Builds `untilEnd` for workflows with a result and a `progress` query. The exit code is 1 if the workflow fails or `isGood` is false. */
 export function tellEnd<Progress, Result>(kind: {
   watch(handle: WorkflowHandle): Promise<void>;
   describe(end: End<Progress, Result>, handle: WorkflowHandle): string | undefined | Promise<string | undefined>;
-  /** @default always */
+  /** @default always true */
   isGood?(result: Result): boolean;
 }): Following['untilEnd'] {
   return async (handle, started, { json, watch }) => {

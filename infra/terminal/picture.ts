@@ -2,7 +2,7 @@ import cliProgress from 'cli-progress';
 import { drawBar } from './bars.ts';
 import { formatMs } from './units.ts';
 
-/** Draws the progress of a workflow. */
+/** A live display of a workflow's progress. */
 export interface Picture<Progress> {
   show(progress: Progress): void;
   /** Prints a message on its own line. */
@@ -18,12 +18,12 @@ interface Times {
 export interface Bar {
   /** Text before the bar. @default none */
   label?: string;
-  /** From 0 to 1. */
+  /** Completed fraction, from 0 to 1. */
   share: number;
   figures: string;
 }
 
-/** Bars on a terminal, by their names. Elsewhere one line for each change. */
+/** Draws named progress bars on a terminal. Without a terminal, prints one line per change. */
 export function createPicture<Progress extends Times>(
   stream: NodeJS.WriteStream,
   lineOf: (progress: Progress) => string,

@@ -6,7 +6,7 @@ export function shownName(text: string): string {
   return text.replace(/\p{Cc}/gu, escaped);
 }
 
-/** The same for text of several lines: keeps its line breaks. */
+/** Like `sanitizeLine`, but keeps line breaks. */
 export function shownLines(text: string): string {
   return text.replace(/[^\P{Cc}\n]/gu, escaped);
 }

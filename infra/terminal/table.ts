@@ -7,7 +7,7 @@ export interface Column extends ColumnStyle {
   coloured?: boolean;
 }
 
-/** A column of numbers. */
+/** A right-aligned column, for numbers. */
 export const right = (title: string) => ({ title, align: 'right' }) as const;
 
 /** A column can be given by its title alone. */

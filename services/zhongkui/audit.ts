@@ -36,7 +36,7 @@ export interface OpenAudit extends Audit {
   close(): void;
 }
 
-/** Maximum number of lines of each kind in one interval. */
+/** Maximum number of lines of each kind per interval. */
 const LINES_MAX = 500;
 
 interface Calls {
@@ -102,7 +102,7 @@ export function createAudit({ log, clock = systemClock, intervalMs = 10_000 }: A
   };
 }
 
-/** The name of an attempt is chosen by whoever delegated its token, so also log who that was. */
+/** Log fields for a caller. The name in a delegated token is chosen by the delegator, so the original identity is logged too. */
 const whoIs = ({ name, from, key }: Caller) => ({ who: name, ...(from === undefined ? {} : { from }), key });
 
 /** Counts calls. The first key is the caller object, which is the same for all calls of a connection, so counting a call creates no strings. */

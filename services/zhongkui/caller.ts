@@ -10,10 +10,11 @@ import { type Allowance, allowancesForUnnamed, type Limiter, type LimitRefusal }
 import type { RevocationView } from './revocations/view.ts';
 
 /**
- * A caller with a valid token and proof. Each call must check whether the token is still valid and whether it allows the operation. Both results are cached.
+ * A caller with a valid token and proof. Each call must check that the token is still valid and that it allows the operation. Both results are
+ * cached.
  *
- * The token stays valid until a known time (its expiry, a future revocation, or the maximum age of the revocation data), or until the revocations or trusted
- * keys change, which is visible from their versions. So each call only compares two numbers and the time, and no timers are needed.
+ * The cached validity holds until a known time (the token's expiry, a future revocation, or the maximum age of the revocation data), or until the
+ * version of the revocations or trusted keys changes. So each call only compares two numbers and the time, and needs no timers.
  */
 export interface CallerFacts {
   readonly grant: Grant;
@@ -35,7 +36,7 @@ export interface CallerSources {
 const VERDICTS_MAX = 128;
 /** Results for longer names are not cached, to limit the memory. */
 const KEPT_CHARACTERS_MAX = 256;
-/** The wall clock may be adjusted, but calls only compare the monotonic clock. So the wall clock is checked again after this time. */
+/** Calls compare only the monotonic clock. The wall clock may be adjusted, so validity is rechecked against it after this time. */
 const LOOK_AGAIN_MS = 1_000;
 
 interface Verdict {
@@ -45,7 +46,7 @@ interface Verdict {
   readonly prefix: string;
   /** The allowances that cover the call, for each link with limits. Undefined if there are no limits. */
   readonly allowances: readonly (readonly Allowance[])[] | undefined;
-  /** The result for another operation on the same resource. */
+  /** Linked list: the verdict for another operation on the same resource. */
   readonly next: Verdict | undefined;
 }
 

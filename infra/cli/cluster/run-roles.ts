@@ -1,4 +1,4 @@
-/** Runs roles in this process until a signal: opens its keys, starts the roles, serves its metrics, and stops everything in order. */
+/** Runs roles in this process until a signal arrives: opens the keys, starts the roles, serves metrics, and stops all in order. */
 import type { Logger } from '../../../services/base/log.ts';
 import type { RoleConfig, RunningRole } from '../../../services/roles/config-contract.ts';
 import { useProxy } from '../../../services/kuafu/client.ts';
@@ -17,7 +17,7 @@ import { shownLines } from '../../terminal/shown.ts';
 
 export interface RunRoles<Name extends string> {
   roles: readonly Name[];
-  /** One for each role. */
+  /** One config per role, in the same order. */
   configs: RoleConfig[];
   start(role: Name, config: RoleConfig): Promise<RunningRole>;
   /** After this time a role that stops is considered stuck, and the process exits. */
@@ -86,7 +86,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   reportKuafu();
   const addresses = nuwaOf(roles, configs, running);
   if (security) machine?.renewBy(renewThroughNuwa({ cluster, nuwa: addresses, creator, identity: security.identity, log }));
-  // The launcher of a local cluster renews its tokens.
+  // In a local cluster, the launcher renews the tokens instead.
   if (given && !process.env.FEITIAN_LAUNCH_ID)
     keepTokenFresh({ file: given.identityFile, cluster, nuwa: addresses, creator, identity: security!.identity, log });
   metrics = startMetricsEndpoint({
@@ -100,7 +100,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   });
 }
 
-/** Does nothing if there is none, or if it has exited. */
+/** Sends an IPC message to the launcher. Does nothing if there is no launcher, or if it has exited. */
 function tellLauncher(message: ProcessMessage): void {
   if (process.connected) process.send?.(message, () => {});
 }

@@ -1,7 +1,7 @@
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { SHOWN_ENDPOINTS } from '../../settings.ts';
 
-/** Where the services of a cluster answer, for people. */
+/** The user-facing addresses of a cluster's services, with labels. */
 export const shownAddresses = (info: Omit<ClusterInfo, 'processes'>): { label: string; text: string }[] =>
   SHOWN_ENDPOINTS.flatMap(({ shown }) => {
     const entry = (info as Readonly<Record<string, unknown>>)[shown.key];

@@ -1,4 +1,4 @@
-/** `--systemd` and `--install`, of `feitian run` and `feitian up`. */
+/** The options `--systemd` and `--install`, shared by `feitian run` and `feitian up`. */
 import { spawnSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -26,7 +26,7 @@ export function withSystemdOptions<C extends Command>(command: C): C {
 
 const FEITIAN = [process.execPath, fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url))];
 
-/** `variables`: the names of Feitian's variables that count, besides Temporal's. */
+/** Collects the inputs for a systemd unit. `variables` names the environment variables to copy into it, besides Temporal's. */
 export function unitFacts({ systemd }: SystemdFlags, directories: readonly string[], variables: readonly string[]): UnitFacts {
   const isKept = (name: string): boolean =>
     [...variables, 'FEITIAN_LOG_LEVEL', 'PATH', 'LANG'].includes(name) || name.startsWith('TEMPORAL_');
@@ -61,10 +61,13 @@ export async function printOrInstall({ name, files }: Unit, { install, json }: S
   print(`wrote ${paths.join(' and ')}. To start it now and after each boot:\n  systemctl daemon-reload && systemctl enable --now ${name}`);
 }
 
-/** Only warns, because a unit can be made before its user and its files are there. A directory that is missing is made at the start. */
+/**
+ * Checks that the unit's user exists and owns its paths. Only warns, because these may be created later. Missing directories are created when the
+ * unit starts.
+ */
 export function warnOfOwners(user: string, directories: readonly string[], files: readonly string[]): void {
   const { status, stdout } = spawnSync('id', ['-u', '--', user], { encoding: 'utf8' });
-  if (status !== 0) say(`feitian: the unit will not start yet: this machine has no user ${user}`);
+  if (status !== 0) say(`feitian: the unit will not start yet: this host has no user ${user}`);
   for (const path of [...directories, ...files]) {
     const found = statSync(path, { throwIfNoEntry: false });
     if (!found && files.includes(path)) say(`feitian: the unit will not start yet: ${path} does not exist`);

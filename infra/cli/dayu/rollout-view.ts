@@ -9,7 +9,7 @@ import { describeTraffic } from './traffic-view.ts';
 import { formatBytes, formatMs, formatTime } from '../../terminal/units.ts';
 
 export interface ListedApplication extends Application {
-  /** How it differs from what should run, and what to do. */
+  /** Differences from the desired state, each with advice. */
   problems: string[];
 }
 
@@ -20,7 +20,7 @@ export interface ApplicationStatus extends ListedApplication {
   silent: string[];
   /** Progress of the running rollout; absent when no worker answers. */
   progress?: RolloutProgress;
-  /** Set when the workflow ended without reporting it to the master: how or when, such as TERMINATED. */
+  /** How or when the workflow ended, such as TERMINATED, if it did not report its end to the master. */
   endedUnsaid?: string;
 }
 
@@ -134,7 +134,7 @@ export function rolloutPhase({ phase, wave, waves }: RolloutProgress): string {
 export function rolloutLine(progress: RolloutProgress): string {
   const { nodes, reason } = progress;
   const touched = Object.entries(nodes).flatMap(([node, { state, message }]) => {
-    // Of a healthy node, the message says how it has answered. It is shown once, at the end.
+    // A healthy node's message summarises its responses. Show it only once, at the end.
     const answers = state === 'healthy' && message && progress.finishedAtMs !== undefined ? ` (${oneLine(message)})` : '';
     return state === 'pending' ? [] : [`${node} ${state}${answers}`];
   });

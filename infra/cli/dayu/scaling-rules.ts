@@ -17,7 +17,7 @@ export interface RuleFlags {
   calm?: number;
 }
 
-/** The rules document for the same rule in all these roles. */
+/** Builds a scaling document that gives all these roles the same rule. */
 export function rulesDocument(application: string, roles: readonly string[], { rule, calm, ...flags }: RuleFlags): unknown {
   const { target, min, max, pattern } = flags;
   const fields = Object.entries({ by: rule, target, min, max, pattern, calmMs: calm }).filter(([, value]) => value !== undefined);

@@ -9,7 +9,7 @@ import { describeDifference, findMissingServices } from './missing-services.ts';
 
 const CHECK_EVERY_MS = 1_000;
 
-/** Those with fewer healthy instances of a role than before, unless they were stopped, removed or scaled down meanwhile. */
+/** The services with fewer healthy instances of a role than before, unless they were stopped, removed or scaled down meanwhile. */
 export function worseThanBefore(
   applications: readonly Application[],
   before: readonly Instance[],
@@ -24,7 +24,7 @@ export function worseThanBefore(
   });
 }
 
-/** @returns a line for each service that is not back in time */
+/** @returns one line per service that has not recovered in time */
 export async function untilServicesAreBack(
   member: Membership,
   before: readonly Instance[],

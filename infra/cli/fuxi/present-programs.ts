@@ -1,4 +1,4 @@
-/** Compares the programs that were sent with a job with those that are beside its document now. */
+/** Compares the programs that were sent with a job with the current files next to its document. */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../services/base/errors.ts';
@@ -9,7 +9,7 @@ import { readDocument } from '../shared/read-document.ts';
 import type { SentJob } from './send-job.ts';
 
 export type PresentPrograms = {
-  /** Its file has other tasks or pipes by now. */
+  /** Whether the tasks or pipes in the document's file have changed since. */
   isEdited: boolean;
 } & ({ state: 'same' } | { state: 'changed'; packed: PackedPrograms } | { state: 'unknown'; why: string });
 
@@ -40,14 +40,14 @@ export async function presentPrograms({ document, source }: SentJob, cluster: st
 
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
-/** @returns undefined if the file is gone, or is no document any more */
+/** @returns the document in the file, or undefined if the file is missing or cannot be parsed */
 const readWritten = (file: string, cluster: string): Promise<Fields | undefined> =>
   readDocument(file).then(
     ({ document }) => (withCluster(document, cluster) ?? undefined) as Fields | undefined,
     () => undefined,
   );
 
-/** The tasks with their packages and images as the document names them. */
+/** Replaces the uploaded paths of packages and images by the local names in the document's file. */
 function withLocalNames(tasks: Tasks, written: Tasks | undefined): Tasks {
   const named = Object.entries(tasks).map(([name, task]) => {
     const local = ARCHIVES.filter((field) => wasSent(task[field])).map((field) => [field, written?.[name]?.[field] ?? task[field]]);

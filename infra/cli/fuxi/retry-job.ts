@@ -1,4 +1,4 @@
-/** Makes the document with which a job runs again: `feitian job retry` and `run-again`. */
+/** Builds the document that reruns a job, for `feitian job retry` and `run-again`. */
 import type { WorkflowExecutionDescription } from '@temporalio/client';
 import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
@@ -24,7 +24,7 @@ export interface AgainOptions {
 
 const say = (text: string): void => void process.stderr.write(asTyped(`feitian: ${text}\n`));
 
-/** Errors: the job runs, has succeeded, left nothing to continue from, or has a document with mistakes. */
+/** Continues a failed job. Throws if it still runs, has succeeded, left nothing to continue from, or has an invalid document. */
 export async function retriedJob(at: Temporal, id: string, { dir, program }: AgainOptions): Promise<SentJob> {
   const run = await existingJob(at.client, id);
   const refusal = whyNoRetry(id, run.status.name, run.closeTime && Date.now() - run.closeTime.getTime());
@@ -38,7 +38,7 @@ export async function retriedJob(at: Temporal, id: string, { dir, program }: Aga
   return { ...job, document: await sendNew(at, present.packed, dir) };
 }
 
-/** The same document and date, with the programs as they are now. */
+/** Reruns a job from the start, with the same document and date but by default with the current programs. */
 export async function repeatedJob(at: Temporal, id: string, { dir, program }: AgainOptions): Promise<SentJob> {
   const run = await existingJob(at.client, id);
   if (!hasEnded(run.status.name)) throw new Error(notEnded(id));

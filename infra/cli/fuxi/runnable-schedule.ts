@@ -13,7 +13,7 @@ export function assertTakesSchedules({ requireSubmitter }: ClusterInfo): void {
     );
 }
 
-/** A schedule that is to start jobs. It says so if its document or its programs have changed since they were sent. */
+/** Finds a schedule that is about to start jobs. Warns if its document or programs have changed since they were sent. */
 export async function runnableSchedule(at: Temporal, name: string): Promise<JobSchedule> {
   assertTakesSchedules(at.cluster);
   const schedule = await steeredSchedule(at, name);

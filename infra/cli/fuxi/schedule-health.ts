@@ -6,7 +6,7 @@ import type { HealthProblem } from '../shennong/health-checks.ts';
 import { backfillCommand } from './schedule-view.ts';
 import { formatCount } from '../../terminal/units.ts';
 
-/** Runs that were left out, or wait for the one before. Also of schedules that a Temporal client has made. */
+/** Finds scheduled runs that were skipped or are blocked by the previous run, also in schedules created with a plain Temporal client. */
 export async function scheduleProblems(client: Client): Promise<HealthProblem[]> {
   const problems: HealthProblem[] = [];
   for (const schedule of await jobSchedules(client)) {
@@ -14,7 +14,7 @@ export async function scheduleProblems(client: Client): Promise<HealthProblem[]>
     problems.push(...(await problemsOf(client, schedule, 'feitian job schedules', makeUp)));
   }
   for (const schedule of await clientSchedules(client)) {
-    // One with a limited number of runs has times at which it is not meant to run.
+    // A schedule with a limited number of runs skips times on purpose.
     if (schedule.described.raw.schedule?.state?.limitedActions) continue;
     const show = `temporal schedule describe --schedule-id ${shellWords([schedule.name])}`;
     problems.push(...(await problemsOf(client, schedule, show, (date) => `start its document with "date": "${date}"`)));

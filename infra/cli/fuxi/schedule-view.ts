@@ -9,14 +9,14 @@ export interface ShownSchedule {
   cron: string;
   timezone: string;
   paused: boolean;
-  /** Local times, in its own time zone. */
+  /** Next run times, in the schedule's time zone. */
   next: string[];
   last?: { id: string; status: string };
-  /** Runs that were later than `catchUp` allows. */
+  /** Runs missed because they were later than `catchUp` allows. */
   missed: number;
-  /** Runs that were left out because the one before had not ended. */
+  /** Runs skipped because the previous run had not ended. */
   skipped: number;
-  /** Runs that were left out because too many were waiting. */
+  /** Runs dropped because too many were waiting. */
   dropped: number;
 }
 

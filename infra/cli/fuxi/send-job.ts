@@ -1,4 +1,4 @@
-/** From a job document in a file to one that a workflow can take, with its programs in Pangu. */
+/** Prepares a job for submission: reads its document from a file and uploads its programs to Pangu. */
 import { basename, dirname, resolve } from 'node:path';
 import type { Client } from '@temporalio/client';
 import { findSchedule } from '../../temporal/job-schedules.ts';
@@ -29,7 +29,7 @@ export async function sendJob(file: string, dir: string, complete: Completing): 
 
 export const APPLY_AGAIN = 'to change that, use `feitian job apply` or `feitian job schedule` again';
 
-/** Whoever mends a job by hand may forget its schedule. */
+/** Warns if the job's schedule still has the old programs or tasks, which is easy to forget after fixing a job by hand. */
 export async function warnOfOldSchedule(client: Client, document: Fields): Promise<void> {
   const workOf = ({ tasks, pipes, programs }: Fields): string => JSON.stringify([tasks, pipes, programs]);
   const schedule = await findSchedule(client, document.name as string);

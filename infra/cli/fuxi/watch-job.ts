@@ -13,7 +13,7 @@ export interface WatchOptions {
   intervalMs?: number;
   /** Where to draw the progress. @default standard error */
   picture?: JobPicture;
-  /** Called with every progress. */
+  /** Called with the result of every progress query. */
   onProgress?: (progress: JobProgress) => void;
   signal?: AbortSignal;
 }
@@ -35,10 +35,10 @@ export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {
 
 const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ? [`it starts after ${waitsFor.join(', ')}`] : notes);
 
-/** How long a job that nobody waits for is asked how it reads its files. */
+/** How long to wait for the planning notes of a job that was submitted without `--wait`. */
 const PLANNING_MS_MAX = 10_000;
 
-/** Prints what people should know of the plan of a job, as soon as it is there. */
+/** Prints the notes from a job's planning phase as soon as that phase ends. */
 export async function tellNotes(handle: WorkflowHandle, picture: JobPicture = QUIET): Promise<void> {
   const seen = (progress: JobProgress): boolean => {
     if (progress.phase === 'planning') return false;

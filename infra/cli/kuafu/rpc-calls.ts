@@ -7,7 +7,7 @@ import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { schemeOf } from '../nuwa/nuwa-verb.ts';
 
-/** Calls without a contract: reads the methods that a server describes, and calls them by name. */
+/** Untyped RPC for `feitian rpc`: lists a server's methods through reflection, and calls them by name. */
 export async function atAddress<T>(dir: string, address: string, use: (kuafu: KuafuClient, address: string) => Promise<T>): Promise<T> {
   // Only nuwa:// names need the cluster. A process can be called by its address even without one.
   if (address.startsWith('nuwa://')) return await inCluster(dir, ({ kuafu }) => use(kuafu, address));

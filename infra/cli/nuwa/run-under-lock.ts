@@ -25,9 +25,9 @@ export interface UnderLock {
 }
 
 /**
- * Runs a command while the lock is held. The command and all that it has started are killed when the lock is lost, and also when this process dies, because the
- * lock then expires one TTL later. In a terminal, the command stays in its foreground; elsewhere it gets its own process group.
- * Errors: the command cannot be started.
+ * Runs a command while the lock is held. The command and its descendants are killed when the lock is lost, and also when this process dies, because
+ * the lock then expires one TTL later. In a terminal, the command stays in the foreground process group; otherwise it gets its own group. Errors: the
+ * command cannot be started.
  */
 export async function runUnderLock({ command, held, interrupted, graceMs }: UnderLock): Promise<RanUnderLock> {
   const [program, ...args] = command;
@@ -66,7 +66,7 @@ export async function runUnderLock({ command, held, interrupted, graceMs }: Unde
   };
   const onInterrupted = (): void => void (ending ??= end());
   held.lost.addEventListener('abort', onLost);
-  // The terminal sends Ctrl-C to the command too, which may go on, as an editor does.
+  // The terminal sends Ctrl-C to the command too, and the command decides what to do: an editor keeps running.
   if (terminal) for (const signal of STOPS) process.on(signal, onInterrupted);
   else interrupted.addEventListener('abort', onInterrupted);
   if (held.lost.aborted) onLost();

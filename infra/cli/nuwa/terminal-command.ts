@@ -1,21 +1,21 @@
 /**
- * A command that keeps the terminal, so that it can ask for a password, and Ctrl-C and Ctrl-Z reach it. For that it must stay in the session and process group
- * of its caller, with the shell and others. So its processes can't be ended as a group. They are found by a variable in their environment, or, on systems that
- * don't show it, by their parents.
+ * Signals a command that keeps the terminal, so that it can prompt for a password and receive Ctrl-C and Ctrl-Z. Such a command stays in its caller's
+ * session and process group, along with the shell, so it cannot be killed as a group. Instead, its processes are found by a marker variable in their
+ * environment or, on systems without /proc, through their parents.
  */
 import { execFile, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { newId } from '../../../services/base/ids.ts';
 
-/** `$0`: the variable; `$1`: the pid of the command, if it has not ended. */
+/** Shell functions that list the command's processes. `$0` is the marker variable, and `$1` the command's pid if it still runs. */
 const FUNCTIONS = `
 below() { for pid; do echo "$pid"; below $(pgrep -P "$pid"); done; }
 all() { { grep -lsF "$0=" /proc/[0-9]*/environ | tr -dc '0-9\\n'; below $1; } | sort -u; }`;
 
-/** Several times, as a process may have started another one just before it was killed. */
+/** Kills in several rounds, because a process may have forked just before it was killed. */
 const KILL = 'for round in 1 2 3; do kill -s KILL $(all); done';
 
-/** Whether this process has a terminal, also if its input and output are files. */
+/** Whether this process has a controlling terminal, even if its stdin and stdout are redirected. */
 export function hasTerminal(): boolean {
   try {
     closeSync(openSync('/dev/tty', 'r'));
@@ -26,14 +26,14 @@ export function hasTerminal(): boolean {
 }
 
 export class TerminalCommand {
-  /** For the environment of the command. */
+  /** The marker variable to set in the command's environment. */
   readonly variable = `FEITIAN_LOCK_${newId()}`;
 
-  /** `pid`: of the command, if it has not ended. */
+  /** Signals all of the command's processes. `pid` is undefined once the command itself has ended. */
   signal(pid: number | undefined, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     const script = signal === 'SIGKILL' ? KILL : 'kill -s TERM $(all)';
     return new Promise((resolve) => {
-      // It fails if there are no processes any more.
+      // Ignore the exit code: the script fails if no processes are left.
       execFile('/bin/sh', ['-c', `${FUNCTIONS}\n${script}`, this.variable, `${pid ?? ''}`], () => resolve());
     });
   }

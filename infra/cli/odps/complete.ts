@@ -2,9 +2,9 @@ import { quotedName } from '../../../services/datasets/duckdb/database.ts';
 import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
 import { DEFAULT_SCHEMA, partsOf } from '../../../services/odps/core/table-name.ts';
 
-/** What can be completed in front of the cursor: `text` is its beginning. */
+/** The word being completed. `text` is the part of it before the cursor. */
 export interface Typed {
-  /** `column`: of the table `table`. `command`: of the shell, such as `\d`. */
+  /** `column`: a column of `table`. `command`: a shell command, such as `\d`. */
   kind: 'path' | 'name' | 'column' | 'command';
   text: string;
   table?: string;
@@ -29,7 +29,7 @@ export interface KnownTable {
   columns: readonly string[];
 }
 
-/** Words of SQL, schemas, tables and columns that begin so. */
+/** The SQL keywords, schemas, tables and columns that begin with the typed text. */
 export function namesFor({ kind, text, table }: Typed, tables: readonly KnownTable[]): string[] {
   const parts = tables.map(({ name }) => partsOf(name));
   const before = table?.toLowerCase();

@@ -2,17 +2,17 @@ import { READERS } from '../../../services/odps/core/read-file-options.ts';
 import { sqlTokens, type Token } from '../../../services/odps/core/sql-tokens.ts';
 import { is, isDistinctFrom } from '../../../services/odps/core/token-reader.ts';
 
-/** A table or query comes next. */
+/** Keywords that are followed by a table or query. */
 const BEFORE_TABLES: readonly string[] = ['from', 'join', 'describe', 'desc', 'summarize'];
-/** What begins a query in brackets. Other brackets belong to functions, such as `extract(year from day)`. */
+/** Tokens that begin a subquery in parentheses. Other parentheses belong to functions, such as `extract(year from day)`. */
 const QUERIES: readonly string[] = ['select', 'from', 'with', 'describe', 'summarize', '('];
-/** What ends a list of tables. */
+/** Keywords that end a list of tables. */
 const CLAUSES: readonly string[] = 'select where group order having limit offset window qualify using on union intersect except'.split(' ');
 
-/** Names of files where tables stand, as in `from 'sales.csv'` and `from read_csv('sales.csv')`. Names with `://` are in the cluster. */
+/** Finds local file names used as tables, as in `from 'sales.csv'` and `from read_csv('sales.csv')`. Names with `://` are not local. */
 export function fileNames(sql: string): Token[] {
   const found: Token[] = [];
-  /** For each open bracket: whether a table comes next, and whether a comma leads to another one. */
+  /** State per open parenthesis: whether a table comes next, and whether a comma leads to another table. */
   const levels = [{ isFunction: false, isNext: false, isList: false }];
   const tokens = sqlTokens(sql);
   for (const [i, token] of tokens.entries()) {

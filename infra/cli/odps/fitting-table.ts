@@ -3,17 +3,17 @@ import { GrowingTable } from '../../terminal/growing-table.ts';
 import { shownName } from '../../terminal/shown.ts';
 import { type Column, columnOf } from '../../terminal/table.ts';
 
-/** So many rows decide whether a table fits. */
+/** Number of leading rows that are buffered to decide whether the table fits. */
 const ROWS = 1_000;
 const BETWEEN_COLUMNS = 2;
 
-/** A table if it is no wider than the terminal. Otherwise each row is a record, with a line for each of its values. */
+/** Prints a table if it fits the terminal's width. Otherwise prints each row as a record with one line per value, like psql's `\x`. */
 export class FittingTable {
   readonly #columns: readonly Column[];
   readonly #write: (text: string) => Promise<boolean>;
   readonly #widthMax: number;
   readonly #table: GrowingTable;
-  /** Undefined when it is decided. */
+  /** The buffered rows; undefined once the layout is decided. */
   #first: string[][] | undefined = [];
   #records = 0;
   #isTable = true;

@@ -7,15 +7,15 @@ import type { Environment } from '../../temporal-config.ts';
 
 const STATEMENTS_MAX = 1_000;
 
-/** For the state of programs, as the XDG Base Directory Specification says. */
+/** The history file, in the state directory of the XDG Base Directory Specification. */
 export const historyPath = (env: Environment = process.env): string =>
   join(env.XDG_STATE_HOME || join(env.HOME || homedir(), '.local', 'state'), 'feitian', 'sql-history');
 
-/** Statements of earlier shells, in a file that only this user can read. Several shells can add to it at the same time. */
+/** The SQL shell's history, in a file that only this user can read. Several shells can append to it at the same time. */
 export class History {
   readonly #path: string;
   readonly #warn: (text: string) => void;
-  /** The last one first. */
+  /** Most recent first. */
   readonly statements: readonly string[];
 
   private constructor(path: string, statements: readonly string[], warn: (text: string) => void) {
@@ -24,14 +24,14 @@ export class History {
     this.#warn = warn;
   }
 
-  /** @param warn is told if the file can't be used. The shell works without it */
+  /** @param warn called if the file cannot be used. The shell then works without a history */
   static async open(path: string, warn: (text: string) => void): Promise<History> {
     const text = await readFile(path, 'utf8').catch((error) => {
       if (error.code !== 'ENOENT') warn(`there is no history: ${messageOf(error)}`);
       return '';
     });
     const all = text.split('\n').filter((line) => line !== '');
-    // With twice as many, shortening it is rarely needed.
+    // Truncate only at twice the limit, so that the file is rarely rewritten.
     if (all.length > 2 * STATEMENTS_MAX)
       await writeFile(path, `${all.slice(-STATEMENTS_MAX).join('\n')}\n`, { mode: 0o600 }).catch(() => {}); // the next shell tries again
     return new History(path, all.slice(-STATEMENTS_MAX).reverse(), warn);
@@ -48,8 +48,8 @@ export class History {
 }
 
 /**
- * A statement of several lines as one, which can be called back with a single key. Comments are left out, as the first one would hide the rest.
- * @returns undefined if a text in it has several lines
+ * Joins a multi-line statement into one history entry. Comments are dropped, because a line comment would hide the rest.
+ * @returns undefined if a literal spans several lines
  */
 export function oneLine(sql: string): string | undefined {
   let [line, end] = ['', 0];

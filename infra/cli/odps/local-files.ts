@@ -1,4 +1,4 @@
-/** Files of this machine in queries: they are lent to the cluster, and the query gets the paths that they have there. */
+/** Lets queries read local files: uploads them temporarily ("lends" them), and rewrites the query to their paths in the cluster. */
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -18,17 +18,17 @@ interface LocalFile {
 }
 
 interface Loan {
-  /** What it was made of: the same files are not sent twice. */
+  /** The paths, sizes and modification times of the files, so that the same files are not sent twice. */
   key: string;
-  /** In the cluster. */
+  /** Temporary directory in the cluster. */
   directory: string;
-  /** On this machine, as it was written. */
+  /** Local directory, as the user wrote it. */
   from: string;
   end(): void;
 }
 
 const WILD = /[*?[{]/;
-/** A name that ends so means a file, even if there is none. */
+/** A name with one of these extensions means a file, even if that file does not exist. */
 const DATA = /\.(csv|tsv|txt|json|jsonl|ndjson|parquet|pq)(\.(gz|zst|bz2))?$/i;
 
 export interface NamedFile {
@@ -37,19 +37,19 @@ export interface NamedFile {
   text: string;
 }
 
-/** Lends files as long as it is open. */
+/** Keeps the uploaded files available until `end` is called. */
 export class LocalFiles {
   readonly #odps: Odps;
   readonly #tell: (text: string) => void;
   readonly #loans: Loan[] = [];
 
-  /** @param tell gets what was sent */
+  /** @param notify receives a message for each upload */
   constructor(odps: Odps, tell: (text: string) => void) {
     this.#odps = odps;
     this.#tell = tell;
   }
 
-  /** Replacements for the names of files in a statement. */
+  /** Uploads the local files that a statement names. @returns the edits that replace their names */
   async lend(sql: string): Promise<NamedFile[]> {
     const edits: NamedFile[] = [];
     for (const { value, start, end } of fileNames(sql)) {
@@ -64,7 +64,7 @@ export class LocalFiles {
     return edits;
   }
 
-  /** Names files in a message as the user did. */
+  /** Replaces the cluster paths in a message by the local paths that the user wrote. */
   named(message: string): string {
     return this.#loans.reduce((text, { directory, from }) => {
       const [, path] = /^pangu:\/\/[^/]+(\/.*)$/.exec(directory)!;
@@ -87,11 +87,11 @@ export class LocalFiles {
         `${name} has ${formatBytes(bytes)}. Copy it into the cluster with \`feitian fs put\`, and name it there`,
       );
     const call = this.#odps.lend({});
-    // Its end is no failure of the command.
+    // The call ends by cancellation, which is not a failure of the command.
     call.reply.catch(() => {});
     for (const file of files) {
       const body = { name: sentName(file) };
-      // Also an empty file has to be there.
+      // Send the name first, so that an empty file is created too.
       await call.send(body);
       for await (const piece of createReadStream(file.path, { highWaterMark: 1 << 18 })) await call.send(body, piece as Buffer);
     }
@@ -114,13 +114,13 @@ export class LocalFiles {
   }
 }
 
-/** Queries hide names that begin with `.` or `_`, and take some characters for wildcards. */
+/** The name for an uploaded file. Queries skip names that begin with `.` or `_`, and treat some characters as wildcards. */
 const sentName = ({ path }: LocalFile): string =>
   basename(path)
     .replace(/^[._]/, 'x$&')
     .replace(/[*?[\]{}\\]/g, '_');
 
-/** Wildcards can stand in the last part. */
+/** The local files that a name matches. Only its last segment may contain wildcards. */
 async function filesAt(name: string): Promise<LocalFile[]> {
   const path = name.startsWith('~/') ? join(homedir(), name.slice(2)) : name;
   const named = await fileAt(path);

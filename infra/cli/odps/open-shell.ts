@@ -8,7 +8,7 @@ import { pathsFor } from './paths.ts';
 import { type Asking, type Odps, printAnswer } from './print-answer.ts';
 import { sqlShell } from './shell.ts';
 
-/** Runs the shell on this terminal until its user leaves. */
+/** Runs the SQL shell on this terminal until the user quits. */
 export async function openShell(member: Membership, asking: Asking): Promise<void> {
   const { cluster, kuafu, nuwa } = member;
   let pangu: PanguClient | undefined;
@@ -28,7 +28,7 @@ export async function openShell(member: Membership, asking: Asking): Promise<voi
       output: process.stdout,
       history: await History.open(historyPath(), warn),
       run(sql, signal) {
-        // It may make tables.
+        // Drop the cached table names, because the statement may create tables.
         tables = undefined;
         return printAnswer(asking, sql, signal);
       },

@@ -1,4 +1,4 @@
-/** Prints the answer of a query while it arrives: as a table for people, or as data for programs. */
+/** Streams a query's result to stdout: as a table for people, or as CSV or JSON for programs. */
 
 import type { QueryColumn, QueryValue } from '../../../services/odps/contract.ts';
 import { writeOut } from '../pangu/copy/standard.ts';
@@ -9,7 +9,7 @@ import { FittingTable } from './fitting-table.ts';
 
 export type SqlFormat = 'table' | 'csv' | 'json';
 
-/** Both return false when the reader has closed the pipe. */
+/** Both methods return false when the reader has closed the pipe. */
 export interface SqlOutput {
   add(row: readonly QueryValue[]): Promise<boolean>;
   end(): Promise<boolean>;
@@ -38,7 +38,7 @@ export function sqlOutput(format: SqlFormat, columns: readonly QueryColumn[]): S
 
 function jsonOutput(columns: readonly QueryColumn[]): SqlOutput {
   const list = new JsonList();
-  // Columns of a result can have the same name, and keys can't.
+  // Result columns can share a name, but JSON keys cannot.
   const keys = uniqueNames(columns.map(({ name }) => name));
   return {
     add: (row) => list.add(Object.fromEntries(columns.map(({ type }, i) => [keys[i], numberIn(row[i]!, type)]))),
@@ -46,7 +46,7 @@ function jsonOutput(columns: readonly QueryColumn[]): SqlOutput {
   };
 }
 
-/** A second `id` is `id_1`. */
+/** Makes duplicates unique: a second `id` becomes `id_1`. */
 function uniqueNames(names: readonly string[]): string[] {
   const taken = new Set(names);
   return names.map((name, i) => {
@@ -58,14 +58,14 @@ function uniqueNames(names: readonly string[]): string[] {
   });
 }
 
-/** Exact numbers come as text. They become numbers where a number of JSON has the same value. */
+/** Exact numeric types arrive as strings. Converts them to JSON numbers where that loses no precision. */
 function numberIn(value: QueryValue, type: string): QueryValue {
   if (typeof value !== 'string' || !NUMBER.test(type)) return value;
   const digits = value.replace(/^-|\./g, '').replace(/^0+/, '');
   return digits.length <= EXACT_DIGITS && Number.isFinite(Number(value)) ? Number(value) : value;
 }
 
-/** A double holds all decimal numbers of so many digits. */
+/** A double represents every decimal number of up to this many digits without loss. */
 const EXACT_DIGITS = 15;
 
 function csvOutput(columns: readonly QueryColumn[]): SqlOutput {

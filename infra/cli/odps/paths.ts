@@ -8,10 +8,10 @@ export interface PathServices {
   buckets(): Promise<readonly string[]>;
 }
 
-/** A longer list helps nobody. */
+/** Maximum number of completions. A longer list would be useless. */
 const PATHS_MAX = 200;
 
-/** Paths in the cluster and on this machine that begin so. Directories end with a slash. */
+/** Completes a local or cluster path. Directories end with a slash. */
 export async function pathsFor(text: string, { cluster, pangu, buckets }: PathServices): Promise<string[]> {
   const directory = text.slice(0, text.lastIndexOf('/') + 1);
   const names: string[] = [];

@@ -15,15 +15,15 @@ export interface Asking {
   odps: Odps;
   files: LocalFiles;
   format: SqlFormat;
-  /** Statements are only explained. */
+  /** Whether to explain statements instead of running them. */
   isExplained?: boolean;
   quotaGroup?: string;
 }
 
-/** With its options, so that `analyze` can't follow. */
+/** The prefix for `--explain`. It has an option list, so that a statement starting with `analyze` cannot make the query run. */
 const EXPLAIN = { start: 0, end: 0, text: 'explain (analyze false) ' };
 
-/** Prints the answer of one statement. @returns the number of its rows, or undefined when the reader has closed the pipe */
+/** Runs one statement and prints its result. @returns the number of rows, or undefined if the reader has closed the pipe */
 export async function printAnswer(
   { odps, files, format, isExplained, quotaGroup }: Asking,
   sql: string,
@@ -59,7 +59,7 @@ export async function printAnswer(
   }
 }
 
-/** Shows the line with the mistake, and points at it. */
+/** Formats an SQL error with the offending line and a caret under the error's position. */
 export function withPlace(sql: string, { reason, details }: SqlError): string {
   const { position, hint } = details as { position?: number; hint?: string };
   const lines = [reason];
@@ -69,7 +69,7 @@ export function withPlace(sql: string, { reason, details }: SqlError): string {
       .join('')
       .split('\n');
     const column = before.at(-1)!;
-    // Blanks as wide as the text above them, which can have tabs and Chinese letters.
+    // Pad to the display width of the text above, which can contain tabs and wide characters.
     const blanks = column.replace(/[^\t]/gu, (letter) => ' '.repeat(widthOf(letter)));
     lines.push(`  ${sql.split('\n')[before.length - 1]}`, `  ${blanks}^`);
   }

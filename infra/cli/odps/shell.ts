@@ -14,15 +14,15 @@ const HELP = `\\d              tables
 \\q              leave, as Ctrl-D does
 Tab             completes words, names and paths
 Up              earlier queries
-Files of this machine are read by their names: select * from 'sales.csv';`;
+Files of this host are read by their names: select * from 'sales.csv';`;
 
 export interface SqlShell {
   input: Readable;
   output: Writable;
   history: Pick<History, 'statements' | 'add'>;
-  /** Prints the answer. @returns how many rows it has */
+  /** Runs a statement and prints its result. @returns the number of rows */
   run(sql: string, signal: AbortSignal): Promise<number | undefined>;
-  /** @param before what was typed in front of the cursor. @returns what it can go on with, and the part of it that this replaces */
+  /** @param before the input before the cursor. @returns the completions, and the part of the input that they replace */
   complete(before: string): Promise<[found: string[], text: string]>;
 }
 
@@ -44,7 +44,7 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
         () => done(null, [[], before]), // the cluster does not answer
       ),
   });
-  // Readline remembers single lines. People want whole statements back.
+  // Readline's history holds single lines. Replace them with whole statements.
   let remembered: string[] = [];
   lines.on('history', (all) => {
     remembered = all;
@@ -73,7 +73,7 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
   lines.on('SIGINT', () => {
     if (running) return running.abort();
     typed = '';
-    // Readline keeps what was typed, and has no other way to drop it without deleting it from the screen.
+    // Clear readline's buffer directly: it has no API to drop the input without also erasing it from the screen.
     Object.assign(lines, { line: '', cursor: 0 });
     output.write('\n');
     ask();

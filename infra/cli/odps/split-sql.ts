@@ -1,6 +1,6 @@
 import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
 
-/** Cuts a text after each semicolon that ends a statement. `rest`: what comes after the last one. */
+/** Splits a text into statements at their semicolons. `rest` is the unterminated text after the last one. */
 export function splitSql(text: string): { statements: string[]; rest: string } {
   const statements: string[] = [];
   let [from, isBlank] = [0, true];

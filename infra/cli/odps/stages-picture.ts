@@ -3,7 +3,7 @@ import { createPicture } from '../../terminal/picture.ts';
 
 export interface StagesPicture {
   show(stages: readonly StageProgress[]): void;
-  /** Leaves the last picture on the screen. */
+  /** Leaves the last progress on the screen. */
   stop(): void;
 }
 

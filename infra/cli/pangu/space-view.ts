@@ -14,7 +14,7 @@ export interface Space {
   nodes: NodeSpace[];
 }
 
-/** The devices of a node that runs on this machine. Nodes with the same ones share their space. */
+/** Identifies the block devices of a node on this host. Nodes with the same devices share their space. */
 export function devicesHere({ node, disks }: NodeSpace): string {
   const devices = disks
     .filter(({ state }) => state === 'healthy')
@@ -34,7 +34,7 @@ export function sumSpace(nodes: NodeSpace[], devicesOf = ({ node }: NodeSpace): 
   };
 }
 
-/** `full` includes other files on the disks. */
+/** The table of `fs df`. Its `full` column also counts files that are not Pangu's. */
 export function describeSpace({ totalBytes, panguBytes, freeBytes, nodes }: Space): string {
   const share = (total: number, free: number): string => (total > 0 ? `${Math.round((100 * (total - free)) / total)}%` : '');
   const rows = nodes.map(({ node, rack, up, draining, bytes, freeBytes: free, totalBytes: total }) => [

@@ -25,7 +25,7 @@ export function workLine(progress: WorkProgress): string {
   return `${phase}: ${amounts(progress)}${message ? ` (${shownName(message)})` : ''}`;
 }
 
-/** One bar, which measures bytes. */
+/** One progress bar, measured in bytes. */
 export function workBar(progress: WorkProgress): Record<string, Bar> {
   const { bytes, bytesLeft, phase } = progress;
   return { work: { share: phase === 'done' ? 1 : bytes / Math.max(1, bytes + bytesLeft), figures: workLine(progress) } };

@@ -20,7 +20,7 @@ export function routerHost({ router }: ClusterInfo): string {
   return router.http.slice(0, router.http.lastIndexOf(':'));
 }
 
-/** @param user default: the owner */
+/** Looks up the address and password for a database. @param user defaults to the owner, who has the database's name */
 export async function loginOf({ cluster, nuwa }: Membership, name: string, user = name): Promise<Login> {
   const database = await new Records(nuwa).get(name);
   if (user !== ADMIN && !Object.hasOwn(database.users, user))
@@ -35,16 +35,16 @@ export interface Address {
   name: string;
   url: string;
   readUrl: string;
-  /** Has the password alone, and only its owner can read it. */
+  /** A file with only the password, readable only by its owner. */
   passwordFile: string;
 }
 
-/** `dir`: of the cluster. */
+/** @param dir the cluster's directory */
 export const passwordsDirectory = (dir: string, database: string): string => resolve(dir, 'keys', 'databases', database);
 export const passwordPath = (dir: string, database: string, user: string): string =>
   join(passwordsDirectory(dir, database), `${user}.password`);
 
-/** Writes the file with the password if its path is printed, or if it is there already. */
+/** Builds the connection URLs. Also writes the password file if `--json` prints its path, or if it already exists. */
 export function addressOf(login: Login, { dir, json }: VerbOptions): Address {
   const { database, user, password } = login;
   const passwordFile = passwordPath(dir, database.name, user);

@@ -6,7 +6,7 @@ import { onPath } from '../../setup/on-path.ts';
 import { say } from '../../terminal/action.ts';
 import type { Login } from './address.ts';
 
-/** The password is in psql's environment, which only this user can read, and not on its command line. @returns its exit code */
+/** Runs psql with the password in its environment, which unlike the command line only this user can read. @returns psql's exit code */
 export async function runPsql({ database, host, user, password }: Login, port: number, args: readonly string[]): Promise<number> {
   const { PGHOSTADDR: _address, PGSERVICE: _service, PGSSLMODE: _mode, ...own } = process.env;
   const env = {
@@ -18,7 +18,7 @@ export async function runPsql({ database, host, user, password }: Login, port: n
     PGDATABASE: database.name,
   };
   const psql = spawn(await findPsql(), args, { env, stdio: 'inherit' });
-  // Ctrl-C is for psql, which cancels its query.
+  // Ignore Ctrl-C here: psql handles it by cancelling its query.
   process.on('SIGINT', () => {});
   const [code] = (await once(psql, 'exit')) as [number | null];
   return code ?? 1;
@@ -28,6 +28,6 @@ async function findPsql(): Promise<string> {
   const [found] = await onPath('psql', process.env);
   if (found) return found;
   const slow = setTimeout(() => say('installing psql …'), 2_000);
-  const build = databasePrograms('this machine').postgres({ version: VERSION_DEFAULT, tools: true });
+  const build = databasePrograms('this host').postgres({ version: VERSION_DEFAULT, tools: true });
   return `${(await build.finally(() => clearTimeout(slow))).bin}/psql`;
 }

@@ -1,4 +1,4 @@
-/** What `feitian rds ls`, `rds status` and `health` know and show of databases. */
+/** Status of a database, as `feitian rds ls`, `rds status` and `health` show it. */
 import { Routes } from '../../../services/dayu/client.ts';
 import { Keepers, Records } from '../../../services/rds/client.ts';
 import { applicationOf, type Database, lockPath, REMOVED_KEEP_MS } from '../../../services/rds/contract.ts';
@@ -20,10 +20,10 @@ export interface DatabaseStatus {
   address: string;
   readAddress: string;
   primary?: string;
-  /** The workflow that is changing it, and its present step. */
+  /** The workflow that is changing the database, and its current step. */
   work?: { workflowId: string; step?: string };
   problems: Finding[];
-  /** Those that answer. */
+  /** The instances that answer. */
   instances: DatabaseInstance[];
   record: Database;
 }

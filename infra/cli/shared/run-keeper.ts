@@ -3,10 +3,10 @@ import type { RoleConfig, RunningRole } from '../../../services/roles/config-con
 import { BUILT_IN_CONFIG } from '../../../services/dayu/contract.ts';
 import { UsageError } from '../../terminal/action.ts';
 
-/** `write`: for the lines of the program that is kept. */
+/** Starts a keeper. `write` takes the output lines of the program that the keeper supervises. */
 type StartKeeper = (config: RoleConfig, output: { log: Logger; write(line: string): void }) => Promise<RunningRole>;
 
-/** Runs a built-in role of Dayu in this process. `stopMsMax`: what the program that it keeps may take to stop. */
+/** Runs a keeper, a built-in Dayu role, in this process. `stopMsMax` is how long its supervised program may take to stop. */
 export async function runKeeper(role: string, stopMsMax: number, start: StartKeeper): Promise<void> {
   const given = process.env[BUILT_IN_CONFIG];
   if (!given) throw new UsageError("this command is started by a node's agent");

@@ -1,4 +1,4 @@
-/** Runs a workflow that changes one database or machine, and shows its steps. */
+/** A workflow that changes one database or ECS guest, and reports its steps. */
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import type { z } from 'zod';
 import { schemaProblems } from '../../../services/base/problems.ts';
@@ -13,23 +13,23 @@ import { userName } from './user-name.ts';
 
 export interface SteppedWork {
   type: string;
-  /** What it changes. */
+  /** Name of the database or guest. */
   name: string;
   workflowId: string;
   schema: z.ZodType;
-  /** The document, without `user`. */
+  /** The workflow's input document, without `user`. */
   given: object;
-  /** The fields of the document as the command line calls them, if not `--<field>`. */
+  /** Command-line names of the document's fields for error messages, where they differ from `--<field>`. */
   fields: Readonly<Record<string, string>>;
-  /** The command that shows its state. */
+  /** The command that shows the target's status, for hints. */
   status: string;
-  /** A workflow type that the cluster starts by itself, with the same id. If one runs, this waits for it. */
+  /** A workflow type that the cluster starts by itself under the same id. If one is running, wait for it instead of failing. */
   waitsFor?: string;
-  /** Cancels any workflow that is in the way. */
+  /** Whether to cancel a running workflow with the same id. */
   cancels?: boolean;
 }
 
-/** @returns undefined after Ctrl-C, which does not stop it */
+/** Runs the workflow and prints its steps. @returns undefined after Ctrl-C, which does not stop the workflow */
 export async function runSteps<Result>(dir: string, work: SteppedWork): Promise<Result | undefined> {
   const { workflowId, status } = work;
   const document = checkedDocument(work);
@@ -85,7 +85,7 @@ async function start(client: Client, work: SteppedWork, document: object): Promi
     if (!cancels && other.type !== waitsFor) throw new Error(`another change of ${name} is under way; wait until it has ended: ${status}`);
     const handle = client.workflow.getHandle(workflowId, other.runId);
     say(cancels ? `cancelling ${other.type}, which is changing ${name} …` : `waiting while the cluster changes ${name} by itself …`);
-    if (cancels) await handle.cancel().catch(() => {}); // it has just ended
+    if (cancels) await handle.cancel().catch(() => {}); // it may have just ended
     await handle.result().catch(() => {});
   }
 }

@@ -1,6 +1,6 @@
 import { userInfo } from 'node:os';
 
-/** Who runs this command. Containers and scheduled commands often lack the variable USER. */
+/** The name of the user who runs this command. Containers and cron jobs often lack the USER variable. */
 export function userName(): string {
   if (process.env.USER) return process.env.USER;
   try {

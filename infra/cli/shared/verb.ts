@@ -16,13 +16,13 @@ export class Verb extends Command {
     return this.action(answer(run, ...show));
   }
 
-  /** The same with a connection, such as `onPangu`. */
+  /** Like `answer`, but passes a connection to the handler. `on` opens it, for example `onPangu`. */
   run<Service, F extends RunOn<Service>>(on: AnswerOn<Service>, run: F, ...show: Show<ReturnType<F>, ArgsAfter<F>>): this {
     return this.action(on(run, ...show));
   }
 }
 
-/** Defines a command with these options and examples at the end of its help. */
+/** Defines a command with `--dir` and `--json`, and with examples at the end of its help. */
 export function verb(parent: Command, usage: string, description: string, ...examples: string[]): Verb {
   return verbWithDirectory(parent, usage, description, examples, `${DIRECTORY_DEFAULT}, here or in a directory above`).hook(
     'preAction',
@@ -32,7 +32,7 @@ export function verb(parent: Command, usage: string, description: string, ...exa
   );
 }
 
-/** The same for commands that make a cluster: always in the current directory, even if a directory above has one. */
+/** Like `verb`, for commands that create a cluster: `--dir` defaults to the current directory, even if a parent has a cluster. */
 export function makingVerb(parent: Command, usage: string, description: string, ...examples: string[]): Verb {
   return verbWithDirectory(parent, usage, description, examples, `${DIRECTORY_DEFAULT}, here`);
 }

@@ -9,7 +9,7 @@ export interface WorkflowAtWork {
   step: string | undefined;
 }
 
-/** The workflow that has this lock, if it still runs, and what it is doing. */
+/** The workflow that holds this lock and its current step, if it still runs. */
 export async function workflowAtWork({ nuwa }: Membership, lockPath: string, dir: string): Promise<WorkflowAtWork | undefined> {
   const lock = await nuwa.get(lockPath).catch(unless('NoNode'));
   if (!lock) return undefined;

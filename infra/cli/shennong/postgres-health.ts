@@ -2,7 +2,7 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { checkDatabase } from '../../cluster/postgres.ts';
 import type { HealthProblem } from './health-checks.ts';
 
-/** Asks through a new connection, because the open ones of the masters go on working while Postgres refuses others. */
+/** Checks the cluster's own Postgres through a new connection, because existing ones keep working while it refuses new ones. */
 export function ofOwnPostgres(url: string, log: string): Promise<HealthProblem[]> {
   return checkDatabase(url).then(
     () => [],

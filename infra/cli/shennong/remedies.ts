@@ -1,4 +1,4 @@
-/** What remedies have done, from the memos of their workflows. */
+/** A remedy (an automatic response to an alert) and its outcome, read from its workflow's memo. */
 import { REMEDY_WORKFLOW_TYPE, type RemedyProgress } from '../../../services/shennong/remedy-contract.ts';
 import { clusterIn } from '../../connect/cluster.ts';
 import { renderTable } from '../../terminal/table.ts';
@@ -13,7 +13,7 @@ export interface Remedy extends Omit<RemedyProgress, 'phase'> {
 
 const LIST_MS_MAX = 3_000;
 
-/** The newest first. It does not wait for a Temporal that is away, because people look at the alerts just then. */
+/** Lists remedies, newest first. Fails fast if Temporal is down, because that is exactly when people inspect the alerts. */
 export async function listRemedies(dir: string, limit: number): Promise<Remedy[]> {
   const { lazyClient } = await import('../../temporal/connect.ts');
   const client = await lazyClient(await temporalConfig(dir, await clusterIn(dir)));

@@ -16,9 +16,8 @@ export interface Asked {
 }
 
 /**
- * Checks an answer of the authority. It is accepted only if a root that was trusted before has signed it for exactly this request. The network is not
- * trusted.
- * Errors: CertificateRefused.
+ * Validates the CA's response. The network is not trusted, so a previously trusted root must have signed it for exactly this request. Errors:
+ * CertificateRefused.
  */
 export function readAnswer(answer: CertificateAnswer, asked: Asked, nowMs: number): MachineCertificate {
   const { cluster, machine, csr, keyPem, believed } = asked;
@@ -27,7 +26,7 @@ export function readAnswer(answer: CertificateAnswer, asked: Asked, nowMs: numbe
     const roots = answer.roots.map((pem) => new X509Certificate(pem));
     const leaf = new X509Certificate(answer.certificate);
     const signer = roots.find((root) => believed.includes(fingerprintOf(root.raw)) && isAnswerOf(cluster, root.publicKey, csr, answer));
-    if (!signer) throw refused('it is not signed by an authority that this machine trusts');
+    if (!signer) throw refused('it is not signed by an authority that this host trusts');
     if (!leaf.checkIssued(signer) || !leaf.verify(signer.publicKey)) throw refused('its certificate was issued by another authority');
     received = readMachineCertificate(answer.certificate + answer.roots.join(''), [keyPem]);
   } catch (error) {
@@ -38,7 +37,7 @@ export function readAnswer(answer: CertificateAnswer, asked: Asked, nowMs: numbe
   const lacking = asked.addresses.find((address) => !received.addresses.includes(address));
   if (lacking !== undefined) throw refused(`its certificate is not for ${lacking}`);
   if (nowMs < received.notBeforeMs - CLOCK_SKEW_MS_MAX || nowMs >= received.notAfterMs)
-    throw refused("its certificate is not valid by this machine's clock: set the clock right");
+    throw refused("its certificate is not valid by this host's clock: set the clock right");
   return received;
 }
 

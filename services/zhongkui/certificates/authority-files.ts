@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-/** The paths of the authority's files. The server and the command line on the same machine use them together. */
+/** Paths of the certificate authority's files, which the server and the command line on the same host share. */
 export function authorityFiles(directory: string): { authority: string; joins: string } {
   return { authority: join(directory, 'authority'), joins: join(directory, 'joins') };
 }

@@ -35,7 +35,7 @@ export interface Authority {
   trusted(): Promise<Root[]>;
   /** Errors: CertificateRefused. */
   issue(by: SigningRoot, subject: CertificateSubject): Promise<{ certificate: string; serial: string; notAfterMs: number }>;
-  /** Announces the next root. It starts to sign when all machines know it. Errors: CertificateRefused while another rotation is running. */
+  /** Announces the next root. It starts to sign once all hosts know it. Errors: CertificateRefused while another rotation is running. */
   rotate(): Promise<Root>;
   /** Deletes keys that will not sign any more, and roots that no longer need to be trusted. */
   tidy(): Promise<void>;
@@ -92,7 +92,7 @@ export async function openAuthority({ directory, cluster: given, clock = systemC
     async signing() {
       const root = signingRoot(await roots(), clock.nowMs());
       if (root?.key === undefined)
-        throw new ZhongkuiError('CertificateRefused', 'no root of the authority is valid now: check the clock of its machine and its file');
+        throw new ZhongkuiError('CertificateRefused', 'no root of the authority is valid now: check the clock of its host and its file');
       return { ...root, key: createPrivateKey(root.key) };
     },
     trusted: async () => trustedRoots(await roots(), clock.nowMs()).map(({ key: _, ...root }) => root),
@@ -117,8 +117,8 @@ export async function openAuthority({ directory, cluster: given, clock = systemC
 }
 
 /**
- * Whether the clock was ahead when the authority was created, so that it can't sign yet. Another root then signs until that time. The first one stays, because the
- * clock may also be behind now.
+ * Whether the clock was ahead when the authority was created, so that its root cannot sign yet. A second root then signs until that time. The first
+ * one is kept, because the clock may instead be behind now.
  */
 const isAhead = (roots: readonly StoredRoot[], nowMs: number): boolean =>
   signingRoot(roots, nowMs) === undefined && roots.some(({ signsFromMs }) => signsFromMs > nowMs);
@@ -128,7 +128,7 @@ async function found(path: string, cluster: string, clock: Clock): Promise<void>
   if (!isLabel(cluster)) throw new ZhongkuiError('CertificateRefused', `${cluster} is not a valid name for a cluster with certificates`);
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   if (await stat(path).catch(unlessGone)) return;
-  // Another process may do the same at this moment. Only one file is created, and both processes use it.
+  // Another process may do the same concurrently. Only one file is created, and both processes use it.
   await createFile(path, textOf(cluster, [await newRoot(cluster, clock.nowMs(), 0)]));
 }
 
@@ -206,12 +206,10 @@ function newSerial(): string {
   return randomBytes(16).toString('hex');
 }
 
-/** A serial number must be a positive integer. The leading zero byte prevents that its first bit is read as a sign. */
+/** A serial number must be a positive integer. The leading zero byte keeps its first bit from being read as a sign. */
 const positive = (serial: string): string => `00${serial}`;
 
-/**
- * The root that issued a machine's certificate. Undefined if it is none of these, or if the certificate is not valid now. The machine's name is not checked.
- */
+/** The root that issued a host's certificate. Undefined if none did, or if the certificate is not valid now. The host's name is not checked. */
 export function issuerOf<R extends Root>(certificate: X509Certificate, roots: readonly R[], nowMs: number, skewMs: number): R | undefined {
   if (certificate.ca || nowMs < Date.parse(certificate.validFrom) - skewMs || nowMs >= Date.parse(certificate.validTo) + skewMs)
     return undefined;

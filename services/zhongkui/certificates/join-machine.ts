@@ -21,7 +21,7 @@ export interface JoinOptions {
   /** The text that `createJoinToken` returned. */
   token: string;
   machine: string;
-  /** IP addresses under which the machine can be called. @default none: it can only be called by its name */
+  /** IP addresses at which the host can be reached. @default none: it can only be reached by its name */
   addresses?: readonly string[];
   files: MachineFiles;
   ask: Pick<AskAuthority, 'join'>;
@@ -29,9 +29,9 @@ export interface JoinOptions {
 }
 
 /**
- * Joins this machine to the cluster and creates its certificate files. After an interruption it can be repeated with the same token: the key is saved before
- * the request, and the authority issues the same key a certificate again. A refusal leaves no files behind. Errors: JoinRefused, CertificateRefused,
- * KeyUnsafe, and errors of the connection such as Unavailable.
+ * Joins this host to the cluster and creates its certificate files. After an interruption it can be repeated with the same token: the key is saved
+ * before the request, and the authority reissues a certificate for the same key. A refusal leaves no files behind. Errors: JoinRefused,
+ * CertificateRefused, KeyUnsafe, and connection errors such as Unavailable.
  */
 export async function joinMachine(options: JoinOptions): Promise<MachineCertificate> {
   const { machine, files, ask, clock = systemClock } = options;
@@ -71,7 +71,7 @@ export async function joinMachine(options: JoinOptions): Promise<MachineCertific
   return received;
 }
 
-/** If the machine has already joined, the used token is not the real problem, so report the machine's present state instead. */
+/** If the host has already joined, the used token is not the real problem, so report the host's current state instead. */
 async function joinedAlready(
   files: MachineFiles,
   wanted: { machine: string; cluster: string },

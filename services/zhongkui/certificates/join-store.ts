@@ -9,7 +9,8 @@ import { isLabel } from '../core/machine-names.ts';
 import { replaceFile, unlessGone } from './durable-file.ts';
 
 /**
- * The records of the authority, apart from its key. They contain no secrets: of a join token, only the public key is stored.
+ * The certificate authority's records of join tokens and hosts (called `machine` in stored fields). They contain no secrets: only the public key of a
+ * join token is stored.
  *
  * Invariants: a token is used at most once, even if several processes claim it at the same time; records survive a crash once a method has returned.
  */
@@ -20,7 +21,7 @@ export interface JoinStore {
   /** Records this use of the token, unless it was used before. @returns the first use. */
   claim(id: string, use: TokenUse): Promise<TokenUse>;
   machines(): Promise<MachineRecord[]>;
-  /** Replaces the record of the machine. */
+  /** Replaces the record of the host. */
   putMachine(record: MachineRecord): Promise<void>;
   tokens(): Promise<{ token: TokenRecord; use: TokenUse | undefined }[]>;
   /** Deletes tokens that expired before this time. */
@@ -46,8 +47,8 @@ const machineSchema = z.object({
 });
 
 /**
- * Stores the records as files: `tokens/<id>.json`, `tokens/<id>.used.json`, `machines/<machine>.json`. Nothing is cached, so a running server sees tokens
- * that the command line has created on the same machine. To claim a token, its `.used.json` file is created, which fails if it exists.
+ * Stores the records as files: `tokens/<id>.json`, `tokens/<id>.used.json`, `machines/<host>.json`. Nothing is cached, so a running server sees
+ * tokens that the command line has created on the same host. A token is claimed by creating its `.used.json` file exclusively.
  */
 export async function openJoinStore(directory: string): Promise<JoinStore> {
   const tokens = join(directory, 'tokens');
@@ -95,7 +96,7 @@ export async function openJoinStore(directory: string): Promise<JoinStore> {
 
 /** Checks a name before it becomes a file name. Callers have already checked it; this protects against mistakes. */
 function checked(name: string, isOne: (name: string) => boolean): string {
-  if (!isOne(name)) throw new ZhongkuiError('JoinRefused', 'this is not a valid name of a token or a machine');
+  if (!isOne(name)) throw new ZhongkuiError('JoinRefused', 'this is not a valid name of a token or a host');
   return name;
 }
 

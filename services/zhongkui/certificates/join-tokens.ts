@@ -11,21 +11,21 @@ import type { JoinStore } from './join-store.ts';
 import { newJoinSecret } from './proofs.ts';
 
 export interface JoinTokenOptions {
-  /** The only machine that can use the token. @default any machine that the authority does not know yet */
+  /** The only host that can use the token. @default any host that the authority does not know yet */
   machine?: string;
-  /** Addresses that the machine may have. @default all that no other machine has */
+  /** Addresses that the host may have. @default any that no other host has */
   addresses?: readonly string[];
   /** Lifetime. @default one hour; at most one day */
   ttlMs?: number;
 }
 
-/** Creates a token that lets one machine join. Its text is only returned, not stored. Errors: CertificateRefused. */
+/** Creates a token that lets one host join. Its text is only returned, not stored. Errors: CertificateRefused. */
 export async function createJoinToken(
   { authority, store, clock = systemClock }: { authority: Authority; store: JoinStore; clock?: Clock },
   { machine, addresses, ttlMs = JOIN_TTL_MS_DEFAULT }: JoinTokenOptions = {},
 ): Promise<{ id: string; token: string; expiresAtMs: number }> {
   if (machine !== undefined && !isLabel(machine))
-    throw refused(`${machine} is not a valid machine name: use lower-case letters, digits and dashes`);
+    throw refused(`${machine} is not a valid host name: use lower-case letters, digits and dashes`);
   if (!(ttlMs > 0 && ttlMs <= JOIN_TTL_MS_MAX)) throw refused(`a join token can be valid for at most ${JOIN_TTL_MS_MAX / 3_600_000} hours`);
   const createdAtMs = clock.nowMs();
   const expiresAtMs = createdAtMs + ttlMs;
@@ -51,7 +51,7 @@ export function fingerprintOfRoot({ certificate }: Pick<Root, 'certificate'>): s
 }
 
 function checkedAddress(text: string, i: number): string {
-  if (i >= ADDRESSES_MAX) throw refused(`a machine can have at most ${ADDRESSES_MAX} addresses`);
+  if (i >= ADDRESSES_MAX) throw refused(`a host can have at most ${ADDRESSES_MAX} addresses`);
   const address = canonicalAddress(text);
   const problem = address === undefined ? 'is not an IP address' : addressProblem(address);
   if (address === undefined || problem !== undefined) throw refused(`${text} ${problem}`);

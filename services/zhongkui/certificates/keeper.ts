@@ -23,8 +23,8 @@ import type { MachineCertificate } from './machine-certificate.ts';
 import { loadMachine, type MachineFiles } from './machine-files.ts';
 
 /**
- * Provides a process with its machine's certificate: reads it, passes it to Kuafu, and renews it in time. It also notices when another process on the machine
- * has renewed it. Open connections keep their certificate; new connections use the current one. If the files are not valid, this is logged, and the loaded
+ * Provides a process with its host's certificate: reads it, passes it to Kuafu, and renews it in time. It also notices when another process on the
+ * host has renewed it. Open connections keep their certificate; new connections use the current one. Invalid files are logged, and the loaded
  * certificate stays in use.
  */
 export interface CertificateKeeper extends TlsMaterial {
@@ -45,7 +45,7 @@ export interface KeeperOptions {
   log?: Logger;
 }
 
-/** Interval for checking the files, because not all file systems report changes. */
+/** Interval for polling the files, because not all file systems report changes. */
 const LOOK_MS = 30_000;
 
 /** Errors: NoSuchKey, KeyMalformed, KeyUnsafe. */
@@ -149,7 +149,7 @@ class Keeper implements CertificateKeeper {
       }
       const { serial, machine, notAfterMs } = this.#current;
       try {
-        await this.#look(); // another process on this machine may have renewed it
+        await this.#look(); // another process on this host may have renewed it
         if (this.#current.serial === serial) await this.renewNow();
       } catch (error) {
         this.#failedAtMs = nowMs;

@@ -4,7 +4,7 @@ import type { Life } from '../core/certificate-renewal.ts';
 import { machineIn } from '../core/machine-names.ts';
 import { canonicalAddress, certificatesIn, spkiOf } from './encodings.ts';
 
-/** A machine's certificate with its key and the trusted roots. All were checked to belong together. */
+/** A host's certificate with its key and the trusted roots, all verified to belong together. `machine` is the host's name. */
 export interface MachineCertificate extends Life {
   readonly machine: string;
   readonly cluster: string;
@@ -37,7 +37,7 @@ export function readMachineCertificate(bundle: string, keys: readonly string[]):
   const name = namesOf(leaf).find(({ type }) => type === 'DNS')?.value ?? '';
   const cluster = name.slice(name.indexOf('.') + 1);
   const subject = subjectOf(leaf, cluster);
-  if (!subject) throw malformed('the certificate was not issued for a machine');
+  if (!subject) throw malformed('the certificate was not issued for a host');
   return {
     ...subject,
     cluster,
@@ -50,7 +50,7 @@ export function readMachineCertificate(bundle: string, keys: readonly string[]):
   };
 }
 
-/** The machine and addresses in a certificate; undefined if it was not issued for a machine of this cluster. */
+/** The host name and addresses in a certificate; undefined if it was not issued for a host of this cluster. */
 export function subjectOf(certificate: X509Certificate, cluster: string): { machine: string; addresses: string[] } | undefined {
   const names = namesOf(certificate);
   const [name, ...others] = names.filter(({ type }) => type === 'DNS');
