@@ -29,7 +29,7 @@ import {
 } from './server-messages.ts';
 import { SessionSettings } from './session-settings.ts';
 
-/** A statement with its parameters. Undefined stands for a text without a statement. */
+/** A statement bound to its parameter values. `statement` is undefined for an empty query. */
 interface Portal {
   readonly statement: Statement | undefined;
   readonly values: readonly DuckDBValue[];
@@ -37,7 +37,7 @@ interface Portal {
   answer?: Answer;
 }
 
-/** What ends an idle connection, outside and inside of a transaction. */
+/** The idle timeouts outside and inside a transaction. */
 const IDLE = {
   outside: { setting: 'idle_session_timeout', state: 'idleSession' },
   inside: { setting: 'idle_in_transaction_session_timeout', state: 'idleInTransaction' },
@@ -50,14 +50,14 @@ export interface ConnectionOptions {
   readonly messageBytesMax: number;
 }
 
-/** Answers the messages of a client after its start-up. */
+/** Handles a client's messages after startup, in both the simple and the extended query protocol. */
 export class Connection {
   readonly #options: ConnectionOptions;
   readonly #session: ClientSession;
   readonly #settings: SessionSettings;
   readonly #statements = new Map<string, Statement | undefined>();
   readonly #portals = new Map<string, Portal>();
-  /** Ends what runs. Another one takes its place then. */
+  /** Aborts the running statement. It is replaced after each abort. */
   #abort = new AbortController();
   #isBusy = false;
   #isStopping = false;
@@ -70,7 +70,7 @@ export class Connection {
     this.#settings = settings;
   }
 
-  /** `parameters`: those of the client's first message. */
+  /** `parameters` come from the client's startup message. */
   static async open(
     engine: SqlEngine,
     user: SqlUser,
@@ -98,19 +98,19 @@ export class Connection {
     return connection;
   }
 
-  /** Ends the running statement with this error. Without one, nothing happens. */
+  /** Cancels the running statement with this error. Does nothing if the connection is idle. */
   cancel(reason = new PostgresError('queryCancelled', 'canceling statement due to user request')): void {
     if (!this.#isBusy) return;
     this.#abort.abort(reason);
   }
 
-  /** Ends the connection as soon as nothing runs. Returns false if that is later. */
+  /** Closes the connection once it is idle. @returns false if it is still busy */
   stop(): boolean {
     this.#isStopping = true;
     return !this.#isBusy;
   }
 
-  /** Until the client leaves or the server stops. */
+  /** Handles messages until the client disconnects or the server stops. */
   async serve(): Promise<void> {
     const { outbox } = this.#options;
     await this.#ready();
@@ -118,12 +118,12 @@ export class Connection {
     while (!this.#isStopping) {
       const message: ClientMessage = ahead ?? (await this.#receive());
       if (message.kind === 'terminate') return;
-      // Only the next message tells whether a statement is the last of its transaction. No client can expect an answer before it has sent one.
+      // Read ahead, since only the next message shows whether this statement ends its transaction. A client can't expect a reply before it sends one.
       ahead = message.kind === 'execute' && !this.#isSkipping ? await this.#receive() : undefined;
       if (this.#isSkipping && message.kind !== 'sync') continue;
       this.#isBusy = true;
       await this.#answer(message, ahead?.kind === 'sync');
-      // Between messages of the extended protocol, a client still waits for its answer.
+      // Between messages of the extended protocol, the client's request is still in progress.
       this.#isBusy = message.kind !== 'sync' && message.kind !== 'query';
     }
     writeError(outbox, new PostgresError('adminShutdown', 'terminating connection because the server stops'), 'FATAL');
@@ -155,21 +155,21 @@ export class Connection {
       await (message.kind === 'query' ? this.#query(message.sql) : this.#timed(() => this.#handle(message, isLast)));
     } catch (error) {
       const found = toPostgresError(error);
-      // A cancellation would tell the client that nothing was stored.
+      // Never report an unknown commit outcome as a cancellation, which would imply that nothing was stored.
       const isCancelled = this.#abort.signal.aborted && found.sqlState !== SQL_STATES.commitOutcomeUnknown;
       const shown = isCancelled ? this.#abort.signal.reason : found;
       if (shown.sqlState === '08P01') throw shown;
       await transaction.fail();
       writeError(outbox, shown);
       this.#isSkipping = message.kind !== 'query';
-      // A client may wait for its answer before it sends a sync.
+      // A client may wait for the error before it sends a sync.
       await outbox.flush();
     } finally {
       if (this.#abort.signal.aborted) this.#abort = new AbortController();
     }
     if (message.kind !== 'query' && message.kind !== 'sync') return message.kind === 'flush' ? outbox.flush() : outbox.flushIfLong();
     this.#isSkipping = false;
-    // Without a transaction, portals end here.
+    // Outside a transaction, portals don't outlive the request.
     if (transaction.status === 'I') await this.#closePortals();
     await this.#ready();
   }
@@ -215,7 +215,7 @@ export class Connection {
     }
   }
 
-  /** Several statements can be in one text. They are one transaction, and the first error ends them. */
+  /** Runs a simple query. Its statements form one implicit transaction, and the first error stops them. */
   async #query(sql: string): Promise<void> {
     const statements = splitStatements(sqlTokens(sql));
     if (statements.length === 0) writeEmptyQuery(this.#options.outbox);
@@ -234,7 +234,7 @@ export class Connection {
       try {
         if (answer.copy) return await sendCopy(outbox, answer);
         if (answer.columns.length > 0) writeColumns(outbox, answer.columns, []);
-        // A failed commit takes the place of the last answer.
+        // Commit first, so that a failed commit replaces the last statement's reply.
         else if (isLast) await transaction.commitImplicit();
         await sendRows(outbox, answer, [], Number.POSITIVE_INFINITY);
       } finally {

@@ -11,7 +11,7 @@ export interface CopyOptions {
   readonly forceQuote: boolean;
 }
 
-/** Reads what follows `to stdout`: `with (format csv, header)`, or the older `with csv header`. */
+/** Parses the options after `to stdout`: `with (format csv, header)`, or the older `with csv header`. */
 export function readCopyOptions(reader: TokenReader): CopyOptions {
   const given = new Map<string, string>();
   reader.accept('with');
@@ -59,7 +59,7 @@ function checked(given: ReadonlyMap<string, string>): CopyOptions {
     throw new PostgresError('featureNotSupported', 'force_quote is only supported for all columns: *');
   const isCsv = format === 'csv';
   const delimiter = one(given, 'delimiter', isCsv ? ',' : '\t');
-  // These have a meaning behind a backslash.
+  // These characters form escape sequences after a backslash.
   if (!isCsv && /[a-z0-9.\\]/.test(delimiter)) throw new PostgresError('featureNotSupported', `COPY delimiter cannot be "${delimiter}"`);
   const quote = one(given, 'quote', '"');
   return {

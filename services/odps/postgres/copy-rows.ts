@@ -4,7 +4,7 @@ import type { CopyOptions } from './copy-options.ts';
 import { type OutputColumn, writeValue } from './result-values.ts';
 import { writeMessage } from './server-messages.ts';
 
-/** The first bytes of the binary format. Eight zeros follow them: no flags, and no further header. */
+/** Signature of the binary format. Eight zero bytes follow: no flags and no header extension. */
 const SIGNATURE = Buffer.from('PGCOPY\n\xff\r\n\0', 'latin1');
 const ESCAPES: Readonly<Record<string, string>> = {
   '\\': '\\\\',
@@ -42,7 +42,7 @@ export function copyWriter(columns: readonly OutputColumn[], options: CopyOption
 }
 
 function binaryWriter(columns: readonly OutputColumn[]): CopyWriter {
-  // Clients expect the header in one message with what comes first.
+  // Clients expect the header in the same message as the first row or the trailer.
   let isFirst = true;
   const message = (to: ByteWriter, write: () => void): void =>
     data(to, () => {
@@ -69,7 +69,7 @@ function textField({ delimiter }: CopyOptions): (text: string) => string {
   return (text) => text.replace(/[\\\n\r\t\b\f\v]/g, (found) => ESCAPES[found]!).replaceAll(delimiter, (found) => `\\${found}`);
 }
 
-/** A text that looks like null is quoted, so that both can be told apart. */
+/** A string equal to the null marker is quoted, to keep the two distinct. */
 function csvField({ delimiter, quote, escape: escapeMark, nullText, forceQuote }: CopyOptions): (text: string) => string {
   const special = [delimiter, quote, '\n', '\r'];
   return (text) => {

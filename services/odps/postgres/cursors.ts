@@ -3,9 +3,9 @@ import { PostgresError } from './postgres-error.ts';
 
 export interface Cursor {
   readonly answer: Answer;
-  /** Stays after the transaction. */
+  /** `with hold`: the cursor outlives the transaction. */
   readonly hold: boolean;
-  /** Made in the transaction that is open now. */
+  /** Declared in the current transaction. */
   isNew: boolean;
 }
 
@@ -27,7 +27,7 @@ export class Cursors {
     this.#cursors.set(name, cursor);
   }
 
-  /** Returns the next rows, or with `moves` only steps over them. */
+  /** Returns the next rows, or with `moves` only skips them. */
   async fetch({ name, rowsMax, moves }: { name: string; rowsMax: number; moves: boolean }): Promise<Answer> {
     const { answer } = this.get(name);
     let left = rowsMax;
@@ -64,7 +64,7 @@ export class Cursors {
     };
   }
 
-  /** Closes those that do not stay after the transaction. */
+  /** Closes the cursors that don't outlive the transaction. */
   async endTransaction(action: 'commit' | 'rollback'): Promise<void> {
     for (const [name, cursor] of this.#cursors) {
       if (!cursor.hold || (cursor.isNew && action === 'rollback')) await this.close(name);

@@ -1,6 +1,6 @@
 /**
- * Drivers write a double with up to 17 digits. DuckDB reads such a literal as a decimal, and its cast to a double can miss the nearest one. With an exponent, the
- * literal is read as a double at once.
+ * Drivers write doubles with up to 17 digits. DuckDB parses such a literal as a decimal, whose cast to double can round wrongly. Appending an
+ * exponent makes DuckDB parse it as a double directly.
  */
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
@@ -13,7 +13,7 @@ export const isLongNumber = ({ kind, value }: Token): boolean => kind === 'numbe
 
 export const asDouble = ({ value, start, end }: Token): Rewrite => ({ edits: [{ start, end, text: `${value}e0` }] });
 
-/** For literals that become doubles by a cast, or by another item of their array. */
+/** Rewrites literals that become doubles through a cast, or through another item of their array. */
 export function doubleRewrites(tokens: readonly Token[], casts: readonly Cast[]): Rewrite[] {
   const doubles = new Set<Token>();
   for (const { operand, type } of casts) {

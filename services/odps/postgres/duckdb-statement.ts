@@ -20,7 +20,10 @@ const COMMANDS: Partial<Record<StatementType, string>> = {
   [StatementType.CREATE]: 'CREATE TABLE',
 };
 
-/** Prepares a statement in DuckDB itself. Set `errors_as_json` for its connection, or errors have no place. The type of a parameter is ANY where the text does not say. */
+/**
+ * Prepares a statement directly in DuckDB. Set `errors_as_json` on the connection, or errors have no position. A parameter whose type can't be
+ * inferred is ANY.
+ */
 export async function prepareInDuckDb(connection: DuckDBConnection, sql: string): Promise<PreparedSql> {
   const statement = await connection.prepare(sql).catch((error) => Promise.reject(toSqlError(error, sql)));
   const parameters = Array.from({ length: statement.parameterCount }, (_, i) => knownType(() => statement.parameterType(i + 1)));
@@ -40,7 +43,7 @@ export async function prepareInDuckDb(connection: DuckDBConnection, sql: string)
           return { columns, command, changed: Number(first?.getRows()[0]?.[0] ?? 0), rows: noRows() };
         }
         const names = result.columnNames();
-        // Some columns are only known with the values.
+        // Some column types are known only once values are bound.
         return { command, columns: result.columnTypes().map((type, i) => ({ name: names[i]!, type })), rows: rowsOf() };
 
         async function* rowsOf(): SqlAnswer['rows'] & AsyncGenerator<DuckDBValue[][]> {
@@ -61,7 +64,7 @@ export async function prepareInDuckDb(connection: DuckDBConnection, sql: string)
   };
 }
 
-/** DuckDB forgets an interruption if the query has not begun in its own thread yet, so it is repeated until `ended` is called. */
+/** DuckDB loses an interrupt if the query has not started in its thread yet, so it is repeated until `ended` is called. */
 function interruptOn(signal: AbortSignal, connection: DuckDBConnection): () => void {
   let repeating: NodeJS.Timeout | undefined;
   const interrupt = (): void => {
@@ -86,7 +89,7 @@ function knownType(read: () => DuckDBType): DuckDBType {
   }
 }
 
-/** Statements that change something have a column for DuckDB's own use. */
+/** Hides the `Count` or `Success` column that DuckDB returns for DDL and DML. */
 function columnsOf(statement: DuckDBPreparedStatement): PreparedSql['columns'] {
   const columns = Array.from({ length: statement.columnCount }, (_, i) => ({
     name: statement.columnName(i),
@@ -96,7 +99,7 @@ function columnsOf(statement: DuckDBPreparedStatement): PreparedSql['columns'] {
   return isCount && statement.statementType !== StatementType.SELECT ? [] : columns;
 }
 
-/** DuckDB counts bytes, from 0. */
+/** DuckDB's position is a 0-based byte offset. */
 function toSqlError(error: unknown, sql: string): unknown {
   const { message } = error as Error;
   const json = message.indexOf('{"exception_type"');

@@ -27,7 +27,7 @@ const STATES_BY_CLASS: readonly (readonly [RegExp, string])[] = [
   [/^Invalid Input Error/i, '22023'],
 ];
 
-/** The engine's messages say more than its code. */
+/** SQLSTATEs by message, since the engine's error code is too coarse. */
 const STATES_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [/column .*not found|does not have a column/i, '42703'],
   [/Table with name .* does not exist/i, '42P01'],
@@ -43,7 +43,7 @@ const STATES_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [/^(INTERRUPT|Interrupt)/, SQL_STATES.queryCancelled],
 ];
 
-/** Turns what the engine throws into what clients get. `original` and `edited`: the client's text, and what the engine got of it. */
+/** Converts an engine error for the client. `original` is the client's text, and `edited` is the text that the engine received. */
 export function toPostgresError(error: unknown, original = '', edited?: EditedSql): PostgresError {
   if (error instanceof PostgresError) return error;
   const text = reasonOf(error);
@@ -60,7 +60,7 @@ export function toPostgresError(error: unknown, original = '', edited?: EditedSq
   });
 }
 
-/** The class of DuckDB's error comes first, and what is in quotes is ignored, because a user's value or name can look like any message. */
+/** Matches DuckDB's error class first and ignores quoted text, because a user's value or name can look like any message. */
 function stateOfMistake(error: unknown, text: string): string | undefined {
   const { details, cause }: Partial<FeitianError> = error instanceof FeitianError ? error : {};
   if (typeof details?.sqlState === 'string') return details.sqlState;
@@ -69,7 +69,7 @@ function stateOfMistake(error: unknown, text: string): string | undefined {
   return (ofClass ?? STATES_BY_MESSAGE.find(([pattern]) => pattern.test(text.replace(/"[^"]*"/g, '""'))))?.[1];
 }
 
-/** Clients count characters, and strings count the two halves of some of them. */
+/** Clients count code points, but string offsets count UTF-16 units. */
 function positionOf(error: unknown, original: string, edited: EditedSql): number | undefined {
   const position = error instanceof FeitianError ? error.details.position : undefined;
   if (typeof position !== 'number') return undefined;

@@ -7,7 +7,7 @@ import { GUESSES, isOpen, type Parameter, planParameter } from './parameters.ts'
 import { type PostgresType, postgresType, typeByOid } from './postgres-types.ts';
 import { translate } from './translate.ts';
 
-/** A statement of a client, prepared in the engine. */
+/** A client's statement, prepared in the engine. */
 export interface EngineStatement {
   readonly parameters: readonly Parameter[];
   readonly columns: PreparedSql['columns'];
@@ -16,15 +16,15 @@ export interface EngineStatement {
 }
 
 export interface StatementText extends PrepareOptions {
-  /** The whole text of the client. */
+  /** The client's whole query text. */
   readonly original: string;
-  /** Those of this statement. */
+  /** The tokens of this statement. */
   readonly tokens: readonly Token[];
-  /** What the engine needs to understand it. */
+  /** Rewrites that the engine needs to understand the statement. */
   readonly edits: readonly Edit[];
-  /** The types of parameters that the client gives. 0: none. */
+  /** Parameter type oids declared by the client; 0 means unspecified. */
   readonly types: readonly number[];
-  /** Ends the preparation. */
+  /** Aborts the preparation. */
   readonly signal: AbortSignal;
 }
 
@@ -42,15 +42,15 @@ export async function prepareInEngine(session: Pick<SqlSession, 'prepare'>, text
 }
 
 /**
- * Prepares a statement so that each parameter has a type. The engine takes it from the text where it can. Otherwise the client has given one, or it is guessed;
- * then the text is prepared once more, with a cast around the parameter.
+ * Prepares a statement so that every parameter has a type. The engine infers it where possible. Otherwise the client's declared type or a guess is
+ * used, and the statement is prepared again with a cast around the parameter.
  */
 async function prepareTyped(session: Pick<SqlSession, 'prepare'>, text: StatementText): Promise<EngineStatement> {
   const first = await prepareEdited(session, text, text.edits);
   const types = first.prepared.parameters.map((_, i) => givenType(text, i, first.prepared.parameters[i]!));
   if (first.prepared.parameters.length === 0) return toStatement(first, text, []);
   const expected = first.prepared.parameters;
-  // Where one parameter has no type, the engine knows none of the casts around the others either.
+  // While any parameter is untyped, the engine doesn't infer the others' types from their casts either.
   const waits = (type: DuckDBType, i: number): boolean => isOpen(type) && !types[i] && hasCast(text.tokens, i + 1);
   const plan = (guess: PostgresType): (Parameter | undefined)[] =>
     expected.map((type, i) => (waits(type, i) ? undefined : planParameter(types[i], type, guess)));
@@ -72,7 +72,7 @@ async function prepareTyped(session: Pick<SqlSession, 'prepare'>, text: Statemen
 
 function givenType({ types, tokens }: StatementText, i: number, expected: DuckDBType): PostgresType | undefined {
   const type = typeByOid(types[i] ?? 0) ?? castType(tokens, i + 1);
-  // A column of text gets a numeric with the digits that it was sent with.
+  // A numeric assigned to a text column keeps exactly the digits that were sent.
   return type?.name === 'numeric' && String(expected) === 'VARCHAR' && ['insert', 'update'].includes(tokens[0]!.value)
     ? { ...type, category: 'S' }
     : type;
@@ -81,7 +81,7 @@ function givenType({ types, tokens }: StatementText, i: number, expected: DuckDB
 const isPlanned = (parameters: readonly (Parameter | undefined)[]): parameters is Parameter[] =>
   parameters.every((each) => each !== undefined);
 
-/** A parameter without a plan gets one when the casts around the others have told the engine its type. */
+/** Prepares with casts. An undecided parameter is planned once the other casts have let the engine infer its type. */
 async function prepareWithCasts(
   session: Pick<SqlSession, 'prepare'>,
   text: StatementText,
@@ -102,13 +102,13 @@ async function prepareWithCasts(
   return toStatement(edited, text, plans, isDescribed ? prepared.columns : await describe(session, text, plans));
 }
 
-/** Whether the text says the type of a parameter. A cast to text leaves it open. */
+/** Whether a cast in the statement fixes a parameter's type. A cast to text does not. */
 function hasCast(tokens: readonly Token[], parameter: number): boolean {
   const at = tokens.findIndex(({ kind, value }) => kind === 'parameter' && value === String(parameter));
   return tokens[at + 1]?.value === '::' && (tokens[at + 3]?.value === '[' || !['varchar', 'text'].includes(tokens[at + 2]?.value ?? ''));
 }
 
-/** The engine has no type for oids, but clients that write `$1::oid[]` send them as such. */
+/** The engine has no oid type, but clients that write `$1::oid[]` send oids. */
 function castType(tokens: readonly Token[], parameter: number): PostgresType | undefined {
   const at = tokens.findIndex(({ kind, value }) => kind === 'parameter' && value === String(parameter));
   if (tokens[at + 1]?.value !== '::' || tokens[at + 2]?.value !== 'oid') return undefined;
@@ -116,8 +116,8 @@ function castType(tokens: readonly Token[], parameter: number): PostgresType | u
 }
 
 /**
- * The columns of a statement whose parameters have no type to the end: the engine has found that their values do not matter, and says nothing of columns until it has
- * them all. Any value gives the same columns.
+ * Describes a statement whose parameters stay untyped because their values don't matter. The engine reports no columns until all are typed, so typed
+ * nulls are substituted.
  */
 async function describe(
   session: Pick<SqlSession, 'prepare'>,
@@ -133,14 +133,14 @@ async function describe(
   return prepared.columns;
 }
 
-/** `coalesce` says that the engine gets a text. A cast alone would leave the type of the parameter open. */
+/** `coalesce` forces the parameter to be text. A cast alone would leave its type open. */
 const withCasts = (text: StatementText, parameters: readonly (Parameter | undefined)[]): Edit[] =>
   replaceParameters(text, (i) => {
     const castTo = parameters[i]?.castTo;
     return castTo === undefined ? undefined : `cast(coalesce($${i + 1}, null::varchar) as ${castTo})`;
   });
 
-/** `replacement` gets the index of a parameter, from 0. */
+/** `replacement` gets the 0-based index of a parameter. */
 function replaceParameters({ tokens, edits }: StatementText, replacement: (index: number) => string | undefined): Edit[] {
   const replaced = tokens.flatMap(({ kind, value, start, end }): Edit[] => {
     const text = kind === 'parameter' ? replacement(Number(value) - 1) : undefined;

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import { type Frame, MessageFrames } from './message-frames.ts';
 
-/** Bytes that may wait while a query runs. Reading continues until then, since only that shows when a client disconnects. */
+/** Most bytes buffered while a query runs. Reading continues up to this limit, because only reading detects a disconnect. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 
-/** The messages that a client sends, in their order. */
+/** The queue of messages received from a client. */
 export class Inbox {
   readonly #socket: Socket;
   readonly #frames = new MessageFrames();
@@ -17,7 +17,7 @@ export class Inbox {
     socket.on('close', this.#onClose);
   }
 
-  /** Undefined after the last. */
+  /** Returns the next message, or undefined once the connection has closed. */
   async next(typed: boolean, bytesMax: number): Promise<Frame | undefined> {
     for (;;) {
       const frame = this.#frames.next(typed, bytesMax);
@@ -30,7 +30,7 @@ export class Inbox {
     }
   }
 
-  /** Lets another reader have what comes next. Returns false if the client has already sent some of it. */
+  /** Hands the socket over to another reader. @returns false if unread bytes are already buffered */
   release(): boolean {
     this.#socket.pause();
     this.#socket.off('data', this.#onData);

@@ -1,27 +1,27 @@
-/** The settings that clients can see. Each accepts only values with which the server really behaves as Postgres would. */
+/** The settings visible to clients. Each accepts only values for which the server really behaves like Postgres. */
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
 
-/** Clients choose their statements about the catalogue by this version. Those for later ones ask for more than the engine can answer. */
+/** Clients choose their catalogue queries by this version. Queries for later versions need more than the engine supports. */
 const VERSION = '14.0';
 export const SERVER_VERSION = `PostgreSQL ${VERSION} (Feitian)`;
 
 export const QUOTA_GROUP = 'quota_group';
 
 export interface Values {
-  /** @returns the value as `show` gives it, or undefined if it is refused */
+  /** @returns the value as `show` displays it, or undefined if it is refused */
   parse(value: string): string | undefined;
   readonly hint: string;
-  /** Postgres has more values, so a refusal means "not supported" and not "invalid". */
+  /** Postgres accepts more values, so a refusal means "not supported" rather than "invalid". */
   readonly isSubset?: true;
 }
 
 export interface Setting {
-  /** As clients are told it. */
+  /** The name as reported to clients. */
   readonly name: string;
   readonly value: string;
-  /** Clients are told each change. */
+  /** Each change is sent to the client as ParameterStatus. */
   readonly reported?: true;
-  /** Absent: it can't be changed. */
+  /** Absent for read-only settings. */
   readonly values?: Values;
 }
 
@@ -37,7 +37,7 @@ const oneOf = (...names: string[]): Values => ({
   hint: `Use one of: ${names.join(', ')}.`,
 });
 
-/** @param spellings of the one value that the server has */
+/** @param spellings accepted spellings of the only supported value */
 const only = (shown: string, spellings: RegExp, hint = `Only "${shown}" is supported.`): Values => ({
   parse: (value) => (spellings.test(value) ? shown : undefined),
   hint,
@@ -45,10 +45,10 @@ const only = (shown: string, spellings: RegExp, hint = `Only "${shown}" is suppo
 });
 
 const UNIT_MS: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000, ms: 1 };
-/** The limit of Postgres, and also that of timers. */
+/** The limit in Postgres, and also of Node's timers. */
 const DURATION_MS_MAX = 2 ** 31 - 1;
 
-/** NaN if it is no duration. */
+/** @returns NaN if the value is not a duration */
 export function durationMs(value: string): number {
   const [, count, unit = 'ms'] = /^\s*(\d+(?:\.\d+)?)\s*(d|h|min|s|ms)?\s*$/.exec(value) ?? [];
   return Math.ceil(Number(count) * UNIT_MS[unit]!);
@@ -65,13 +65,13 @@ const DURATION: Values = {
 };
 
 const ENCODING: Values = {
-  // With SQL_ASCII, Postgres converts nothing either. psql asks for it in the locale C.
+  // With SQL_ASCII, Postgres converts nothing either. psql requests it in the C locale.
   parse: (value) => ({ utf8: 'UTF8', unicode: 'UTF8', sqlascii: 'SQL_ASCII' })[value.toLowerCase().replace(/[\W_]/g, '')],
   hint: 'Only UTF8 is supported. For psql, set PGCLIENTENCODING=UTF8.',
   isSubset: true,
 };
 
-/** A name without a schema always means the default one. */
+/** Unqualified names always resolve to the default schema. */
 const SEARCH_PATH: Values = {
   parse(value) {
     const schemas = value.split(',').map((name) => name.trim().replace(/^"(.*)"$/, '$1'));
@@ -89,7 +89,7 @@ const FLOAT_DIGITS: Values = {
 };
 const ISOLATION = oneOf('read uncommitted', 'read committed', 'repeatable read', 'serializable');
 
-/** From the most to the fewest messages. */
+/** From most to least verbose. */
 export const MESSAGE_LEVELS = ['debug5', 'debug4', 'debug3', 'debug2', 'debug1', 'debug', 'log', 'info', 'notice', 'warning', 'error'];
 
 export const SETTINGS: readonly Setting[] = [
@@ -132,7 +132,7 @@ export const SETTINGS: readonly Setting[] = [
   { name: 'idle_session_timeout', value: '0', values: DURATION },
   // Open transactions hold no locks, so no statement waits for one.
   { name: 'lock_timeout', value: '0', values: DURATION },
-  // These three only permit something: policies for rows, compiled queries, and an answer before the commit is on disk.
+  // These three only permit something: row-level security, JIT compilation, and replying before a commit is durable.
   { name: 'row_security', value: 'on', values: BOOLEAN },
   { name: 'jit', value: 'off', values: BOOLEAN },
   {
@@ -145,11 +145,11 @@ export const SETTINGS: readonly Setting[] = [
 
 const BY_NAME = new Map(SETTINGS.map((setting) => [setting.name.toLowerCase(), setting]));
 
-/** Settings with a point in their name belong to the client. @param name in lower case */
+/** A name with a dot is a custom setting of the client. @param name in lowercase */
 export const findSetting = (name: string): Setting | undefined =>
   BY_NAME.get(name) ?? (name.includes('.') ? { name, value: '', values: TEXT } : undefined);
 
-/** Each begins with the value of `default_…` in every transaction, and ends with it. */
+/** Settings that last for one transaction. Each starts with the value of its `default_…` setting. */
 export const TRANSACTION_MODES = ['transaction_isolation', 'transaction_read_only', 'transaction_deferrable'] as const;
 export type TransactionMode = (typeof TRANSACTION_MODES)[number];
 export const isTransactionMode = (name: string): name is TransactionMode => TRANSACTION_MODES.some((mode) => mode === name);

@@ -1,6 +1,6 @@
 /**
- * Literals that DuckDB reads in another way than Postgres: `'\x6869'` as bytes, `'{1,2}'` as an array, `'0044-03-15 BC'` as a date. In a column of text, the same
- * literals must stay as they are. So the type decides, which is either written as a cast or inferred by the engine.
+ * Literals that DuckDB parses differently from Postgres: `'\x6869'` as bytes, `'{1,2}'` as an array, `'0044-03-15 BC'` as a date. In a text column
+ * the same literals must stay unchanged, so rewriting depends on the type, from a cast or inferred by the engine.
  */
 import { type DuckDBType, DuckDBTypeId as Id } from '@duckdb/node-api';
 import { quoted } from '../../datasets/client.ts';
@@ -14,9 +14,9 @@ import { type PostgresType, postgresType, postgresTypeOf } from './postgres-type
 import type { Rewrite } from './type-rewrites.ts';
 
 const HEX_BYTES = /^\\x[\da-f\s]*$/i;
-/** Postgres refuses `'\xAA\xBB'`, so it can keep the meaning that it has in DuckDB. */
+/** Postgres rejects `'\xAA\xBB'`, so it can keep its DuckDB meaning. */
 const DUCKDB_BYTES = /^\\x.*\\x/s;
-/** Bytes, an array that is no JSON object, a date before the first year, and an interval with both signs. */
+/** Matches bytea, an array that is not a JSON object, a BC date, and an interval with mixed signs. */
 const SPECIAL = /^\\x|\\\\|\\[0-3][0-7]{2}|^\s*\{(?!\s*"[^"]*"\s*:)|^\d.* BC$|^-\d+ \w+ .*\+\d/;
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -30,7 +30,7 @@ const TYPES: Readonly<Record<string, string>> = {
 const hasLiteral = (tokens: readonly Token[], { operand: [first, last] }: Cast): boolean =>
   first === last && tokens[first]!.kind === 'string';
 
-/** For literals with a cast. Errors: PostgresError, if Postgres would refuse one. */
+/** Rewrites literals that have a cast. Errors: PostgresError if Postgres would reject one. */
 export function castLiteralRewrites(tokens: readonly Token[], casts: readonly Cast[]): Rewrite[] {
   return casts.flatMap((cast) => {
     if (!hasLiteral(tokens, cast)) return [];
@@ -44,7 +44,7 @@ export function castLiteralRewrites(tokens: readonly Token[], casts: readonly Ca
 /** The literals without a cast whose meaning depends on their type. */
 export function untypedLiterals(tokens: readonly Token[], casts: readonly Cast[]): Token[] {
   const typed = new Set(casts.filter((cast) => hasLiteral(tokens, cast)).map(({ operand }) => operand[0]));
-  // The engine itself reads the numbers of `insert … values` exactly, and there can be very many.
+  // The engine already parses the numbers of `insert … values` exactly, and there can be very many.
   const hasRows = is(tokens[0], 'insert') && !tokens.some((token) => is(token, 'select'));
   return tokens.flatMap((token, at) => {
     if (token.kind === 'string') return !typed.has(at) && SPECIAL.test(token.value) ? [token] : [];
@@ -52,14 +52,14 @@ export function untypedLiterals(tokens: readonly Token[], casts: readonly Cast[]
   });
 }
 
-/** The engine infers no type for `-$1`, so the sign must be a part of the literal. */
+/** The engine infers no type for `-$1`, so the sign must be part of the literal. */
 function withSign(tokens: readonly Token[], at: number): Token {
   const number = tokens[at]!;
   const isNegative = is(tokens[at - 1], '-') && ['=', '<', '>', '(', ',', 'between', 'and'].some((each) => is(tokens[at - 2], each));
   return isNegative ? { ...number, value: `-${number.value}`, start: tokens[at - 1]!.start } : number;
 }
 
-/** @param type what the engine expects in the place of the literal, if it could tell */
+/** @param type the type that the engine inferred for the literal, if any */
 export function untypedLiteralRewrites(literal: Token, type: DuckDBType | undefined): Rewrite[] {
   const { kind, value } = literal;
   if (kind === 'number') return type?.typeId === Id.DOUBLE ? [asDouble(literal)] : [];

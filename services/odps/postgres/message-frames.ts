@@ -1,19 +1,19 @@
 import { PostgresError } from './postgres-error.ts';
 
 export interface Frame {
-  /** A letter, or nothing for the messages with which a connection begins. */
+  /** The message's type byte, or empty for startup messages. */
   readonly type: string;
   readonly body: Buffer;
 }
 
-/** Cuts what a client sends into messages. */
+/** Splits the client's byte stream into messages. */
 export class MessageFrames {
   #chunks: Buffer[] = [];
   #bytes = 0;
-  /** How many bytes it takes to continue. Chunks are joined only then, so that a long message is copied once. */
+  /** Bytes needed to complete the next message. Chunks are concatenated only then, so a long message is copied once. */
   #wanted = 0;
 
-  /** Bytes that are in no message yet. */
+  /** Buffered bytes not yet returned in a message. */
   get waiting(): number {
     return this.#bytes;
   }
@@ -23,7 +23,7 @@ export class MessageFrames {
     this.#bytes += chunk.length;
   }
 
-  /** The next message, once it is complete. Rejects a longer one before its bytes have come. */
+  /** Returns the next message once it is complete. An oversized one is rejected before its body arrives. */
   next(typed: boolean, bytesMax: number): Frame | undefined {
     const head = typed ? 5 : 4;
     if (this.#bytes < Math.max(head, this.#wanted)) return undefined;

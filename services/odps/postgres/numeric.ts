@@ -3,16 +3,16 @@ import type { ByteWriter } from './byte-writer.ts';
 import { PostgresError } from './postgres-error.ts';
 
 /**
- * The binary format of numeric: digits to the base of 10,000, the power of the first one, a sign, and how many decimals to show.
- * The text `-12345.6` is the digits 1, 2345 and 6000 with the first power 1, the sign `NEGATIVE` and one decimal.
+ * The binary format of numeric: base-10,000 digits, the weight (`power`) of the first digit, a sign, and the display scale. `-12345.6` has the digits
+ * 1, 2345 and 6000, the weight 1, the sign `NEGATIVE` and the scale 1.
  */
 const NEGATIVE = 0x4000;
 const SPECIAL: Readonly<Record<string, number>> = { NaN: 0xc000, Infinity: 0xd000, '-Infinity': 0xf000 };
 const DIGITS = 4;
-/** More than any number of the engine has. Without a limit, a message of ten bytes could ask for a text of 130,000. */
+/** Exceeds any number of the engine. Without a limit, a ten-byte message could expand to 130,000 characters. */
 const POWER_MAX = 100;
 
-/** `text`: a plain decimal number, or the name of a special one. */
+/** `text` is a plain decimal number, NaN, Infinity or -Infinity. */
 export function writeNumeric(to: ByteWriter, text: string): void {
   const special = SPECIAL[text];
   if (special !== undefined) return writeFields(to, [], 0, special, 0);
@@ -21,7 +21,7 @@ export function writeNumeric(to: ByteWriter, text: string): void {
   const decimals = Math.max(0, text.length - point - 1);
   const digits: number[] = [];
   let power = Math.ceil((point - (isNegative ? 1 : 0)) / DIGITS) - 1;
-  // The first digit can have fewer characters, and the last one behind the point too.
+  // The first base-10,000 digit may have fewer than four characters, and so may the last one after the decimal point.
   for (let at = point - (power + 1) * DIGITS; at < point; at += DIGITS)
     digits.push(digitOf(text, Math.max(at, isNegative ? 1 : 0), at + DIGITS));
   for (let at = point + 1; at < text.length; at += DIGITS) digits.push(digitOf(text, at, at + DIGITS));
@@ -32,7 +32,7 @@ export function writeNumeric(to: ByteWriter, text: string): void {
   writeFields(to, digits, power, isNegative && digits.length > 0 ? NEGATIVE : 0, decimals);
 }
 
-/** Characters behind the end count as zeros. */
+/** Characters past the end count as zeros. */
 function digitOf(text: string, from: number, to: number): number {
   let digit = 0;
   for (let at = from; at < to; at++) digit = digit * 10 + (at < text.length ? text.charCodeAt(at) - 48 : 0);

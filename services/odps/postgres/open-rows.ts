@@ -3,7 +3,7 @@ import type { RowSource } from './answer.ts';
 
 type Row = DuckDBValue[];
 
-/** Rows of the engine, which are read in steps and only as they are taken. */
+/** The engine's rows, fetched in batches only as the client consumes them. */
 export class OpenRows implements RowSource {
   readonly #rows: AsyncIterator<Row[]>;
   #ready: Row[] = [];
@@ -23,7 +23,7 @@ export class OpenRows implements RowSource {
     return all.length > max ? all.slice(0, max) : all;
   }
 
-  /** Ends the query if rows are left. */
+  /** Cancels the query if rows remain. */
   async close(): Promise<void> {
     this.#ready = [];
     await this.#rows.return?.();

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import { ByteWriter } from './byte-writer.ts';
 
-/** Large enough for few calls of the system, and small enough for many connections. */
+/** Large enough to keep system calls few, and small enough for many connections. */
 const FLUSH_BYTES = 64 * 1024;
 
-/** Messages to a client. They are sent together, and no faster than it reads. */
+/** Buffers messages to a client, and sends them in batches with backpressure. */
 export class Outbox extends ByteWriter {
   readonly #socket: Socket;
 
@@ -26,7 +26,7 @@ export class Outbox extends ByteWriter {
     });
   }
 
-  /** For use between the rows of a result. */
+  /** Flushes if the buffer is large. Call it between the rows of a result. */
   async flushIfLong(): Promise<void> {
     if (this.length >= FLUSH_BYTES) await this.flush();
   }

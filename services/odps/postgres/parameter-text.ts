@@ -6,7 +6,7 @@ import { PostgresError } from './postgres-error.ts';
 import { type PostgresType, typeByOid } from './postgres-types.ts';
 import { DAYS_MAX, EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatTimestamp, parseTime } from './time-text.ts';
 
-/** The value of a parameter as the engine's text. Both formats become text, so that the engine alone decides what a value means. */
+/** Converts a parameter to the engine's text format. Binary values become text too, so that only the engine interprets values. */
 export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean): string {
   if (!binary) {
     const text = bytes.toString('utf8');
@@ -25,7 +25,7 @@ function parseScalar(text: string, type: PostgresType): string {
   return type.name === 'bytea' ? escapeBytes(parseBytes(text)) : text;
 }
 
-/** Postgres writes `-1 days +23:00:00`, and the engine knows no plus sign there. */
+/** Postgres writes `-1 days +23:00:00`, but the engine rejects the plus sign. */
 const withoutPlus = (interval: string): string => interval.replace(/(^| )\+/g, '$1');
 
 function readBinary(from: ByteReader, type: PostgresType): string {
@@ -82,7 +82,7 @@ function readArray(from: ByteReader): string {
     throw new PostgresError('featureNotSupported', 'only arrays with one dimension and a common type are supported');
   const count = from.int32();
   from.int32();
-  // Each item takes at least the four bytes of its length, so a wrong count can't ask for much memory.
+  // Each item has at least a four-byte length, so this check stops a false count from allocating much memory.
   if (count < 0 || count > from.left / 4) throw new PostgresError('invalidBinary', 'an array has fewer items than it says');
   const items = Array.from({ length: count }, () => {
     const length = from.int32();
@@ -110,7 +110,7 @@ function readTimeWithZone(from: ByteReader): string {
 
 const ESCAPE = /\\(\\|[0-3][0-7]{2})/g;
 
-/** `\x00ff`, or the older form with octal numbers. */
+/** Parses bytea in the hex format (`\x00ff`) or the older octal escape format. */
 function parseBytes(text: string): Buffer {
   if (text.startsWith('\\x')) {
     const hex = text.slice(2).replace(/\s/g, '');

@@ -3,31 +3,31 @@ import { parameterText } from './parameter-text.ts';
 import { PostgresError } from './postgres-error.ts';
 import { type PostgresType, postgresType, postgresTypeOf } from './postgres-types.ts';
 
-/** How the value of a parameter gets to the engine. */
+/** How a parameter's value is decoded and passed to the engine. */
 export interface Parameter {
-  /** What the client is told, and what its binary values have. */
+  /** The type described to the client, and used to decode binary values. */
   readonly type: PostgresType;
-  /** What its texts have. */
+  /** The type used to decode text values. */
   readonly textType: PostgresType;
-  /** The engine gets a value of this type. Without it, a text that it casts to `castTo`. */
+  /** If set, the engine gets a value of this type. Otherwise it gets a string and casts it to `castTo`. */
   readonly engineType?: DuckDBType;
   readonly castTo?: string;
 }
 
-/** Types whose values are made here. The engine reads the texts of all others. */
+/** Types that are parsed here. The engine parses all others from text. */
 const DIRECT = ['bool', 'int2', 'int4', 'int8', 'float4', 'float8', 'numeric'];
-/** Each can take the values of those before it. */
+/** Each type can hold the values of those before it. */
 const WIDER: readonly string[] = ['int2', 'int4', 'int8', 'numeric', 'float4', 'float8'];
 
 export const isOpen = ({ typeId }: DuckDBType): boolean => typeId === Id.ANY || typeId === Id.SQLNULL;
 
 /**
- * `declared`: the type that the client gives, if any. `expected`: what the engine takes from the text of the query. `guess`: for a parameter of which neither says
- * anything, such as that in `select $1`.
+ * `declared` is the client's type, if any, and `expected` is the type that the engine inferred. `guess` applies if neither is known, as in `select
+ * $1`.
  */
 export function planParameter(declared: PostgresType | undefined, expected: DuckDBType, guess: PostgresType): Parameter {
   const own = isOpen(expected) ? undefined : postgresTypeOf(expected);
-  // Many clients send everything as text, and expect it to become what the query needs.
+  // Many clients send everything as text, and expect it to be coerced to the type that the query needs.
   const isText = declared === undefined || declared.category === 'S' || declared.name === 'unknown';
   const type = declared ?? own ?? guess;
   if (!own) return { type, textType: type, castTo: type.sql };
@@ -41,10 +41,10 @@ export function planParameter(declared: PostgresType | undefined, expected: Duck
 const canTake = (own: PostgresType, given: PostgresType): boolean =>
   own === given || (WIDER.includes(given.name) && WIDER.indexOf(given.name) <= WIDER.indexOf(own.name));
 
-/** What undeclared parameters may be, the most likely first. */
+/** Types to try for undeclared parameters, the most likely first. */
 export const GUESSES: readonly PostgresType[] = ['text', 'int8', '_int8', '_text', 'timestamp'].map(postgresType);
 
-/** `bytes`: as the client sent them. */
+/** Decodes a parameter as the client sent it. */
 export function parameterValue(bytes: Buffer | null, { type, textType, engineType, castTo }: Parameter, binary: boolean): DuckDBValue {
   if (bytes === null) return null;
   const text = parameterText(bytes, binary ? type : textType, binary);
@@ -52,7 +52,7 @@ export function parameterValue(bytes: Buffer | null, { type, textType, engineTyp
   return engineType ? engineValue(text, engineType) : text;
 }
 
-/** The engine would round a number, or the items of an array, to the decimals of the type. */
+/** Fails where the engine would round a number, or an array's items, to the type's scale. */
 function refuseRounding(text: string, castTo: string): void {
   const [isExact, decimals = '0'] = /^(?:decimal\(\d+, ?(\d+)\)|\w*int|integer)(?:\[\])?$/i.exec(castTo) ?? [];
   if (!isExact) return;
@@ -115,7 +115,7 @@ function integer(value: bigint, type: DuckDBType): DuckDBValue {
 
 const DIGITS_MAX = 38;
 
-/** With all its digits, whatever the scale of the column: 1.234 is not equal to 1.23. */
+/** Keeps all digits, whatever the column's scale, so that 1.234 does not equal 1.23. */
 export function toDecimal(text: string): DuckDBDecimalValue | undefined {
   const [, sign, whole = '', decimals = '', power = '0'] = /^([-+]?)(\d*)\.?(\d*)(?:e([-+]?\d{1,3}))?$/i.exec(text) ?? [];
   if (whole + decimals === '') return undefined;

@@ -3,10 +3,10 @@ import { type Refuse, TokenReader } from '../core/token-reader.ts';
 import { type CopyOptions, readCopyOptions } from './copy-options.ts';
 import { PostgresError } from './postgres-error.ts';
 
-/** Without a value: back to what it was at the start. */
+/** An undefined value resets the setting to its initial value. */
 export type Assignment = readonly [name: string, value: string | undefined];
 
-/** What the server does itself. All other statements are for the engine. */
+/** A statement that the protocol server handles itself, or `engine` for all others. */
 export type Command =
   | { readonly kind: 'engine' }
   | { readonly kind: 'begin'; readonly modes: readonly Assignment[]; readonly tag: 'BEGIN' | 'START TRANSACTION' }
@@ -16,19 +16,19 @@ export type Command =
   | { readonly kind: 'reset all' }
   | { readonly kind: 'show'; readonly name: string }
   | { readonly kind: 'discard'; readonly what: string }
-  /** Without a name: all. */
+  /** An undefined name means `all`. */
   | { readonly kind: 'deallocate' | 'close'; readonly name: string | undefined }
   | { readonly kind: 'declare'; readonly name: string; readonly hold: boolean; readonly query: readonly Token[] }
   | { readonly kind: 'fetch'; readonly name: string; readonly rowsMax: number; readonly moves: boolean }
-  /** Either a query or a table. */
+  /** `query` holds the tokens of a query or, with `isTable`, of a table. */
   | { readonly kind: 'copy'; readonly query: readonly Token[]; readonly isTable: boolean; readonly options: CopyOptions }
-  /** Has no effect here, and clients send it to clean up. */
+  /** A no-op here, which clients send to clean up. */
   | { readonly kind: 'nothing'; readonly tag: string };
 
 type Parse = (reader: TokenReader) => Command;
 const ENGINE: Command = { kind: 'engine' };
 
-/** By the first word of the statement. */
+/** Parsers by the statement's first keyword. */
 const PARSERS: Readonly<Record<string, Parse>> = {
   begin: (reader) => {
     if (!reader.accept('work')) reader.accept('transaction');
@@ -97,7 +97,7 @@ const MODES: Readonly<Record<string, Assignment>> = {
   'not deferrable': ['transaction_deferrable', 'off'],
 };
 
-/** Reads all up to the end. */
+/** Parses modes up to the end of the statement. */
 function transactionModes(reader: TokenReader): Assignment[] {
   const modes: Assignment[] = [];
   while (reader.next) {
@@ -159,7 +159,7 @@ function readAssignments(reader: TokenReader): Assignment[] {
   return [[name, values.join(', ')]];
 }
 
-/** `show tables` and the like are the engine's own. */
+/** `show tables` and the like go to the engine. */
 function parseShow(reader: TokenReader): Command {
   const isEngines =
     ['tables', 'functions', 'databases', 'schemas', 'variables', 'partitions', 'versions', 'create'].includes(reader.next?.value ?? '') ||
@@ -206,7 +206,7 @@ function parseFetch(reader: TokenReader, moves: boolean): Command {
 function parseCopy(reader: TokenReader): Command {
   const isTable = !reader.accept('(');
   const query: Token[] = [];
-  // The statement ends where its last bracket closes, or for a table at `to` or `from`.
+  // A query ends at its closing parenthesis, and a table at `to` or `from`.
   for (let depth = isTable ? 0 : 1; ; ) {
     if (!reader.next) return ENGINE;
     if (isTable && depth === 0 && ['to', 'from'].includes(reader.next.kind === 'word' ? reader.next.value : '')) break;
@@ -220,6 +220,6 @@ function parseCopy(reader: TokenReader): Command {
       hint: 'Use insert, or read a file in the cluster.',
     });
   }
-  // Other places are files, which the engine knows.
+  // Any other source or destination is a file, which the engine handles.
   return reader.accept('to', 'stdout') ? { kind: 'copy', query, isTable, options: readCopyOptions(reader) } : ENGINE;
 }

@@ -1,4 +1,4 @@
-/** SQLSTATE codes that the server itself gives, by the names that Postgres has for them (appendix A of its manual). */
+/** SQLSTATE codes that the protocol server raises itself, named after appendix A of the Postgres manual. */
 export const SQL_STATES = {
   successfulCompletion: '00000',
   commitOutcomeUnknown: '08007',
@@ -34,15 +34,15 @@ export const SQL_STATES = {
 export interface ErrorFields {
   readonly sqlState: string;
   readonly message: string;
-  /** In the text of the query, in characters, counted from 1. */
+  /** 1-based character position in the query. */
   readonly position?: number | undefined;
   readonly hint?: string | undefined;
   readonly detail?: string | undefined;
-  /** The function of Postgres that reports such an error. Some drivers look at it. */
+  /** The Postgres source function that would report this error. Some drivers check it. */
   readonly routine?: string | undefined;
 }
 
-/** An error as clients get it. */
+/** An error in the form sent to clients. */
 export class PostgresError extends Error implements ErrorFields {
   readonly sqlState: string;
   readonly position: number | undefined;
@@ -50,7 +50,7 @@ export class PostgresError extends Error implements ErrorFields {
   readonly detail: string | undefined;
   readonly routine: string | undefined;
 
-  /** `state`: one of the server's own, or the SQLSTATE itself. */
+  /** `state` is a key of SQL_STATES, or a raw SQLSTATE. */
   constructor(
     state: keyof typeof SQL_STATES | { sqlState: string },
     message: string,

@@ -3,19 +3,19 @@ import { type DuckDBType, DuckDBTypeId as Id } from '@duckdb/node-api';
 export interface PostgresType {
   readonly name: string;
   readonly oid: number;
-  /** -1: it varies. */
+  /** Size of a value; -1 if variable. */
   readonly bytes: number;
-  /** The type of arrays of it. */
+  /** Oid of the corresponding array type. */
   readonly arrayOid: number;
-  /** The letter of its category in `pg_type`. */
+  /** `typcategory` in `pg_type`. */
   readonly category: string;
   /** The same type in the engine's SQL. */
   readonly sql: string;
-  /** Of an array: the type of its items. */
+  /** The element type, if this is an array. */
   readonly item?: PostgresType;
 }
 
-/** Name, oid, bytes, oid of arrays, category and the engine's name. Their numbers are fixed in Postgres, and clients know them. */
+/** Name, oid, size, array oid, category and the engine's name. The oids are fixed in Postgres, and clients rely on them. */
 const SCALARS = [
   ['bool', 16, 1, 1000, 'B', 'boolean'],
   ['bytea', 17, -1, 1001, 'U', 'blob'],
@@ -38,7 +38,7 @@ const SCALARS = [
   ['timestamptz', 1184, 8, 1185, 'D', 'timestamptz'],
   ['interval', 1186, 16, 1187, 'T', 'interval'],
   ['timetz', 1266, 12, 1270, 'D', 'timetz'],
-  // The engine has no numeric without a scale. This one has room for 20 digits before the point and 18 behind it.
+  // The engine has no numeric without a scale. This one holds 20 digits before the decimal point and 18 after it.
   ['numeric', 1700, -1, 1231, 'N', 'decimal(38, 18)'],
   ['uuid', 2950, 16, 2951, 'U', 'uuid'],
   ['jsonb', 3802, -1, 3807, 'U', 'json'],
@@ -87,25 +87,25 @@ const NAMES: Partial<Record<Id, ScalarName>> = {
   [Id.INTERVAL]: 'interval',
   [Id.BLOB]: 'bytea',
   [Id.UUID]: 'uuid',
-  // Postgres has no such types without declaring each of them first.
+  // Postgres has no such types unless each is declared first, so they are sent as JSON.
   [Id.STRUCT]: 'json',
   [Id.MAP]: 'json',
   [Id.UNION]: 'json',
   [Id.VARIANT]: 'json',
 };
 
-/** How clients see a type of the engine. */
+/** Maps an engine type to the Postgres type that clients see. */
 export function postgresTypeOf(type: DuckDBType): PostgresType {
   if (type.typeId === Id.LIST || type.typeId === Id.ARRAY) {
     const item = postgresTypeOf((type as { valueType: DuckDBType }).valueType);
-    // Lists of lists can have items of different lengths, which arrays in Postgres can't.
+    // Nested lists can be ragged, which Postgres arrays can't, so they are sent as JSON.
     return byOid.get(item.arrayOid) ?? postgresType('json');
   }
   if (type.alias?.toUpperCase() === 'JSON') return postgresType('json');
   return postgresType(NAMES[type.typeId] ?? 'text');
 }
 
-/** Precision and scale, packed as in Postgres. */
+/** The type modifier (`atttypmod`): precision and scale, encoded as in Postgres. */
 export function modifierOf(type: DuckDBType): number {
   return type.typeId === Id.DECIMAL ? ((type.width << 16) | type.scale) + 4 : -1;
 }

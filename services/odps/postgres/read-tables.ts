@@ -6,7 +6,7 @@ export interface ListedTable {
   readonly columns: readonly { name: string; type: string; comment: string | null }[];
   readonly rows: number;
   readonly bytes: number;
-  /** Null: not known. */
+  /** Null if unknown. */
   readonly owner: string | null;
   readonly comment: string | null;
   readonly isView: boolean;
@@ -14,7 +14,7 @@ export interface ListedTable {
 }
 
 type Engine = Pick<SqlSession, 'prepare'>;
-/** Gives the values of a row by the names of their columns. */
+/** Returns a row's value by column name. */
 type Row = (column: string) => DuckDBValue;
 
 export const readTables = (engine: Engine): Promise<ListedTable[]> => readList(engine, 'show all tables', listedTable);
