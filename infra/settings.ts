@@ -8,10 +8,10 @@ const NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 const name = z.string().regex(NAME, 'must be lower-case letters, digits and dashes');
 const path = z.string().min(1);
 const hostAndPort = z.string().regex(/^[^/\s]+:\d{1,5}$/, 'must be host:port');
-/** Without a scheme, it depends on whether the process has a certificate (config.ts). */
+/** An address without a scheme uses TLS if the process has a certificate (config.ts). */
 const address = z.string().regex(/^((tcp|tls):\/\/)?[^/\s]+:\d{1,5}$/, 'must be tcp://host:port or tls://host:port');
 
-/** Values with commas between. */
+/** Comma-separated values. */
 const list = z
   .string()
   .default('')
@@ -53,7 +53,7 @@ export const COMMON_SETTINGS = {
   machine: setting(
     '--machine <name>',
     'FEITIAN_MACHINE',
-    'physical machine, if several nodes share one: replicas on them count as one location',
+    'physical host, if several nodes share one: replicas on them count as one location',
     name.optional(),
   ),
   disks: { ...setting('--disk <directory>', 'FEITIAN_DISKS', 'for a chunk server: directory for its chunks', list), repeats: true },
@@ -96,7 +96,7 @@ export const COMMON_SETTINGS = {
   tlsCertificate: setting(
     '--tls-certificate <file>',
     'FEITIAN_TLS_CERTIFICATE',
-    'certificate of this machine; all calls then use TLS',
+    'certificate of this host; all calls then use TLS',
     path.optional(),
   ),
   tlsKey: setting('--tls-key <file>', 'FEITIAN_TLS_KEY', 'key of that certificate', path.optional()),
@@ -123,7 +123,7 @@ export const COMMON_SETTINGS = {
   proxy: setting(
     '--proxy <unix:///path>',
     'FEITIAN_PROXY',
-    "socket of this machine's call proxy: the proxy listens on it, other roles connect to it",
+    "socket of this host's call proxy: the proxy listens on it, other roles connect to it",
     z
       .string()
       .regex(/^unix:\/\/\/./, 'must be unix:///path')
@@ -170,7 +170,7 @@ export const COMMON_SETTINGS = {
   fence: setting(
     '--fence',
     'FEITIAN_FENCE',
-    'for Tubo as root: run programs as users of their own, and end those that use more than their grant',
+    'for Tubo as root: run programs in a sandbox, as separate users, and end those that use more than their grant',
     flag,
   ),
 } as const satisfies Readonly<Record<string, Setting>>;
@@ -206,7 +206,7 @@ export const ALL_SETTINGS: readonly Setting[] = [
   ]),
 ];
 
-/** Roles whose address people and their programs use. */
+/** Roles with an endpoint that is shown to users. */
 export const SHOWN_ENDPOINTS = [...ROLES.values()].flatMap(({ name, endpoint }) =>
   endpoint?.shown ? [{ name, endpoint, shown: endpoint.shown }] : [],
 );

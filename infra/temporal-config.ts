@@ -46,7 +46,7 @@ export async function temporalFromEnvironment(env: Environment, pemDirectory: st
 
 /** Errors: BadConfig. */
 async function readProfile(env: Environment): Promise<ClientConfigProfile> {
-  // Loaded here only, because it also loads the common code of the SDK.
+  // Imported lazily, because it also loads the common code of the SDK.
   const { loadClientConfigProfile } = await import('@temporalio/envconfig');
   try {
     const overrideEnvVars = settingsOf(env);
@@ -63,8 +63,8 @@ async function readProfile(env: Environment): Promise<ClientConfigProfile> {
 }
 
 /**
- * The environment as the SDK expects it. Container setups often pass variables without a value, which the SDK (1.24.0) takes for settings: with an empty
- * TEMPORAL_TLS it would use no TLS. Only an empty API key has a meaning: none, whatever the profile says.
+ * The environment as the SDK expects it. Container setups often pass empty variables, which the SDK (1.24.0) treats as set: with an empty
+ * TEMPORAL_TLS it would use no TLS. So they are dropped, except an empty API key, which overrides the profile's key.
  */
 function settingsOf(env: Environment): Record<string, string> {
   const settings: Record<string, string> = {};

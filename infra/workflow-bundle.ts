@@ -25,7 +25,7 @@ export async function workflowBundle(log: Logger): Promise<WorkflowBundleOption 
   if (cached !== undefined) return { code: cached };
 
   const startedMs = performance.now();
-  // Loaded here only, because the SDK takes a second to load, and the launcher often only checks whether there is anything to do.
+  // Imported lazily, because the SDK takes a second to load, and the launcher often only checks the cache.
   const { bundleWorkflowCode } = await import('@temporalio/worker');
   const bundle = await bundleWorkflowCode({
     workflowsPath: join(ROOT, 'workflows', 'index.ts'),
@@ -73,7 +73,7 @@ async function cachePath(): Promise<string> {
   return join(await cacheDirectory(), 'workflows', `${sourcesHash()}.js`);
 }
 
-/** Reads a thousand small files without a pause in between, which takes a fifth of the processor time. Each start of a cluster does it twice. */
+/** Reads a thousand small files synchronously, which takes a fifth of the CPU time of asynchronous reads. Each start of a cluster does it twice. */
 function sourcesHash(): string {
   const hash = createHash('sha256');
   for (const source of SOURCES) {

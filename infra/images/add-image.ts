@@ -38,7 +38,7 @@ export async function addDebian(pangu: PanguClient, name: string, options: Debia
   return inWorkspace(async (workspace) => store(pangu, name, await buildDebian(options, workspace), workspace));
 }
 
-/** True for the disks and snapshots of machines, and for other images. */
+/** True for the disks and snapshots of guests, and for other images. */
 async function canBeCloned(pangu: PanguClient, path: string): Promise<boolean> {
   const { kind, chunkBytes, size } = await pangu.stat(path);
   if (kind !== 'random' || chunkBytes !== DISK_CHUNK_BYTES || size % MIB !== 0 || size > DISK_BYTES_MAX) return false;

@@ -4,7 +4,7 @@ import { MIB } from '../../services/ecs/contract.ts';
 import { BOOT_CODE_BYTES, MBR, SECTOR_BYTES } from '../../services/ecs/core/disk-layout.ts';
 
 export const PARTITION_OFFSET = MIB;
-/** Active, of type Linux. Its cylinders and heads have the values that mean "see the sector numbers". */
+/** Start of an MBR partition entry: active, of type Linux, with the CHS values that mean "use the LBA fields". */
 const ENTRY_START = [0x80, 0xfe, 0xff, 0xff, 0x83, 0xfe, 0xff, 0xff];
 
 /**

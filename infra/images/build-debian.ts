@@ -11,7 +11,7 @@ import type { Workspace } from './workspace.ts';
 
 export interface DebianOptions {
   suite: string;
-  /** More packages. */
+  /** Additional packages to install. */
   include?: string[];
   /** @default Debian's own servers, with updates and security updates */
   mirror?: string;
@@ -24,7 +24,7 @@ export async function buildDebian({ suite, include = [], mirror }: DebianOptions
   requirePrograms('build an image', ['mmdebstrap', ...tarPrograms()]);
   const fileOf = (name: string): string => join(workspace.directory, name);
   const [tar, disk, boot, core] = [fileOf('root.tar'), fileOf('disk.raw'), fileOf('boot.img'), fileOf('core.img')];
-  // Only a PC has a BIOS. On other processors the image is for containers.
+  // Only x64 has a BIOS to boot from. On other architectures the image works only for containers.
   const isBootable = process.arch === 'x64';
   const forBoot = [
     `--include=${BOOT_PACKAGES.join(',')}`,
@@ -50,7 +50,7 @@ export async function buildDebian({ suite, include = [], mirror }: DebianOptions
   return disk;
 }
 
-/** It mounts /dev and /proc in a temporary directory of its own. That must stay outside the workspace, which is removed recursively. */
+/** mmdebstrap mounts /dev and /proc in its own temporary directory, which must stay outside the workspace, because that is removed recursively. */
 async function mmdebstrap(args: string[], signal: AbortSignal): Promise<void> {
   const errors: string[] = [];
   const onLine = (line: string): void => {
@@ -59,9 +59,9 @@ async function mmdebstrap(args: string[], signal: AbortSignal): Promise<void> {
     if (line.startsWith('E: ')) errors.push(line.slice('E: '.length));
   };
   await run('mmdebstrap', args, { signal, onLine }).catch((error) => {
-    // Later errors are consequences of the first. If that is not about finding packages, only the last output explains it.
+    // Later errors follow from the first. Unless the first is about finding packages, only the program's last output explains it.
     if (!/locate|candidate|fetch|Release file|held broken/.test(errors[0] ?? '')) throw error;
-    const advice = 'check --suite, --include and --mirror, and that this machine reaches the mirror';
+    const advice = 'check --suite, --include and --mirror, and that this host reaches the mirror';
     throw new Error(`Debian could not be installed: ${errors[0]!.replace(/\.$/, '')}; ${advice}`, { cause: error });
   });
 }

@@ -9,7 +9,7 @@ import { findProgram, requirePrograms } from './programs.ts';
 
 export type Bytes = AsyncIterable<Buffer>;
 
-/** Reads `count` bytes ahead, or all if there are fewer. `all` still begins with them. */
+/** Returns the first `count` bytes, or all if there are fewer, without consuming them: `all` yields the whole stream. */
 export async function peek(bytes: Bytes, count: number): Promise<{ head: Buffer; all: Bytes }> {
   const rest = bytes[Symbol.asyncIterator]();
   let ahead = Buffer.alloc(0);
@@ -25,7 +25,7 @@ export async function peek(bytes: Bytes, count: number): Promise<{ head: Buffer;
   return { head: ahead.subarray(0, count), all: all() };
 }
 
-/** `signal` ends the program. Errors: BadImage, ProgramMissing, and those of `bytes`. */
+/** Pipes `bytes` through the decompression program, which `signal` kills. Errors: BadImage, ProgramMissing, and those of `bytes`. */
 export async function* decompress(compression: Compression, bytes: Bytes, signal: AbortSignal): Bytes {
   requirePrograms('read this image', [compression]);
   // By default, zstd refuses the large windows with which disks are often compressed.
@@ -41,7 +41,7 @@ export async function* decompress(compression: Compression, bytes: Bytes, signal
       readError = error;
     }
   }
-  pipeline(input(), child.stdin).catch(() => {}); // a program that stops reading says why
+  pipeline(input(), child.stdin).catch(() => {}); // if the program stops reading, its stderr has the reason
   yield* child.stdout;
   const [[exitCode], complaint] = await ended;
   if (readError) throw readError;

@@ -1,4 +1,4 @@
-/** What the Debian image has in it. The scripts run inside the new system. */
+/** Packages and setup scripts of the Debian image. The scripts run inside the new system. */
 import { ROOT_LABEL } from './make-ext4.ts';
 
 export const SYSTEM_PACKAGES = [
@@ -19,7 +19,7 @@ export const GRUB_FILES = { boot: '/usr/lib/grub/i386-pc/boot.img', core: '/boot
 const write = (path: string, ...lines: string[]): string => `mkdir -p "$(dirname ${path})"\ncat >${path} <<'END'\n${lines.join('\n')}\nEND`;
 const override = (unit: string, ...lines: string[]): string => write(`/etc/systemd/system/${unit}.d/feitian.conf`, ...lines);
 
-/** Only who may open the console of a machine gets there. The screen, tty1, asks for a password as usual. */
+/** Autologin is safe, because opening a guest's console already needs permission. The screen, tty1, asks for a password as usual. */
 const loginAsRoot = (unit: string): string =>
   override(unit, '[Service]', 'ExecStart=', 'ExecStart=-/sbin/agetty --autologin root --noclear --keep-baud - 115200,38400,9600 $TERM');
 
@@ -41,7 +41,7 @@ export const GRUB_SCRIPT = [
 ].join('\n');
 
 export const SYSTEM_SCRIPT = [
-  // Each machine gets its own identity, and nothing of the machine that builds the image.
+  // Each guest gets its own identity, and inherits nothing from the build host.
   'rm -f /etc/ssh/ssh_host_* /var/lib/dbus/machine-id /etc/hostname /etc/resolv.conf /etc/dpkg/dpkg.cfg.d/99mmdebstrap',
   ': >/etc/machine-id',
   write('/etc/hostname', 'localhost'),
@@ -66,7 +66,7 @@ export const SYSTEM_SCRIPT = [
   loginAsRoot('console-getty.service'),
   // Without KVM, a busy node may need more than the usual 90 seconds to find the serial port. The console would then have no login.
   write('/etc/systemd/system.conf.d/feitian.conf', '[Manager]', 'DefaultDeviceTimeoutSec=10min'),
-  // Nothing uses the network by itself.
+  // No background network traffic.
   'systemctl mask apt-daily.timer apt-daily.service apt-daily-upgrade.timer apt-daily-upgrade.service',
   // These are only for LVM, and slow down each boot.
   'systemctl mask e2scrub_reap.service e2scrub_all.timer',

@@ -29,7 +29,7 @@ export async function exportDisk(pangu: PanguClient, path: string, file: string,
     const raw = join(directory, 'disk.raw');
     await withProgress('reading', bytes, (onProgress) => saveDisk(pangu, path, raw, { offset, onProgress, signal }));
     const complete = format === 'qcow2' ? await toQcow2(raw, join(directory, 'disk.qcow2'), signal) : raw;
-    // A link never replaces a file. Some file systems, such as exFAT, have no links.
+    // Unlike a rename, a hard link never replaces a file. Some file systems, such as exFAT, have no hard links.
     await link(complete, file).catch(async (error) => {
       await refuseExisting(file);
       if (!hasErrno(error, 'EPERM', 'ENOTSUP')) throw error;

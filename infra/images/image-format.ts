@@ -1,16 +1,16 @@
-/** The format of a file is told by its first bytes, never by its name. */
+/** The format of a file is detected from its magic bytes, never from its name. */
 import { EcsError } from '../../services/ecs/contract.ts';
 import { beginsLikeDisk } from '../../services/ecs/core/disk-layout.ts';
 
 export type Format = 'raw' | 'qcow2' | 'tar';
-/** Each is also the name of its program. */
+/** Each value is also the name of the program that decompresses it. */
 export type Compression = 'gzip' | 'xz' | 'zstd';
 
 const COMPRESSION_MAGIC: [Compression, string][] = [
   ['gzip', '\x1f\x8b\x08'],
   ['xz', '\xfd7zXZ\0'],
   ['zstd', '\x28\xb5\x2f\xfd'],
-  // pzstd begins with a frame that is skipped.
+  // pzstd output begins with a skippable frame.
   ['zstd', '\x50\x2a\x4d\x18'],
 ];
 const FORMATS = 'a raw disk, an ext4 file system, a qcow2 file, a tar of a root file system, or an archive of Docker or OCI';

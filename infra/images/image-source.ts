@@ -1,4 +1,4 @@
-/** The places from which an image can be read. */
+/** Clients of the cluster's stores from which an image can be read. */
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
@@ -60,7 +60,7 @@ async function openObject(objects: Objects, path: string): Promise<Source> {
   return { bytes: readObject(objects, bucket, object), size: object.size };
 }
 
-/** Messages leave out the query, which may hold a signature. */
+/** Strips the query string from a URL for messages, because it may hold a signature. */
 export const withoutQuery = (source: string): string => (/^https?:\/\//i.test(source) ? source.replace(/\?.*/s, '') : source);
 
 async function openUrl(url: string, signal: AbortSignal): Promise<Source> {

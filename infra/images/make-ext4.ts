@@ -1,4 +1,4 @@
-/** Makes a small ext4 file system of a directory, without mounting. A machine grows it to the size of its disk. */
+/** Makes a small ext4 file system from a directory, without mounting. A guest grows it to the size of its disk. */
 import { lstatSync, readdirSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,11 +8,11 @@ import { findProgram } from './programs.ts';
 
 export const ROOT_LABEL = 'root';
 const BLOCK_BYTES = 4096;
-/** The journal does not grow with the file system, so its size is that for a disk of 10 GiB. */
+/** The journal does not grow with the file system, so it is sized for a disk of 10 GiB. */
 const JOURNAL_MIB = 64;
 /** The usual ratio. It stays the same when the file system grows. */
 const BYTES_PER_INODE = 16 * 1024;
-/** Room for a first boot before the file system has grown. mke2fs also wants twice the size of the journal. */
+/** Free space for the first boot, before the file system has grown. mke2fs also needs twice the size of the journal. */
 const SPARE_BYTES = 96 * MIB;
 const MAKE_MS_MAX = 3_600_000;
 /** Listed in full, because the defaults of a new mke2fs include features that older guests and GRUB refuse. */

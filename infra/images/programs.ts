@@ -1,4 +1,4 @@
-/** The programs that make and convert images. */
+/** The Debian package of each program that makes or converts images. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { accessSync, constants } from 'node:fs';
@@ -37,7 +37,7 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** Names all missing programs at once. `purpose` continues "needed to". */
+/** Throws one error that lists all missing programs. `purpose` completes "must be installed to …". */
 export function requirePrograms(purpose: string, programs: readonly Program[]): void {
   const missing = programs.filter((program) => !findProgram(program));
   if (missing.length === 0) return;

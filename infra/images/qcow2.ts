@@ -3,10 +3,10 @@ import { EcsError } from '../../services/ecs/contract.ts';
 import { checkDiskBytes } from '../../services/ecs/store-image.ts';
 import { ProgramFailed, run } from './programs.ts';
 
-/** Of the header, see docs/interop/qcow2 in QEMU. */
+/** Byte offsets of header fields; see docs/interop/qcow2 in QEMU. */
 const AT = { version: 4, backingFile: 8, size: 24, encryption: 32, incompatibleFeatures: 72, end: 80 };
 const EXTERNAL_DATA_FILE = 4n;
-/** Of `qemu-img check`: some clusters are wasted, but no data is harmed. */
+/** Exit code of `qemu-img check` for leaked clusters, which waste space but harm no data. */
 const EXIT_LEAKS = 3;
 
 const damaged = (reason: string): EcsError => new EcsError('BadImage', `this qcow2 file is cut off or damaged (${reason}); copy it again`);
@@ -32,7 +32,7 @@ export async function qcow2ToRaw(file: string, raw: string, signal: AbortSignal)
       if (verb === 'check' && error.exitCode === EXIT_LEAKS) return '';
       throw damaged(error.output.split('\n')[0]!);
     });
-  // qemu-img reads zeros after the end of a file, and its check misses a cut within the last cluster.
+  // qemu-img reads zeros beyond the end of a file, and its check misses a truncation within the last cluster.
   await qemuImg('check', file);
   const extents: { data: boolean; offset?: number; length: number }[] = JSON.parse(await qemuImg('map', '--output=json', file));
   const { size } = await stat(file);

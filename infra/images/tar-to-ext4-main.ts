@@ -11,7 +11,7 @@ import { EXIT_BAD_IMAGE } from './tar-to-ext4.ts';
 
 const END_BYTES = 1024;
 
-/** A tar ends with blocks of zeros. Without this check, a cut between two files would go unnoticed. */
+/** A tar ends with blocks of zeros. Without this check, a truncation between two files would go unnoticed. */
 async function checkEnd(tar: string): Promise<void> {
   await using file = await open(tar);
   const { size } = await file.stat();
@@ -33,7 +33,7 @@ async function checkSystem(tree: ImageTree): Promise<void> {
 }
 
 const [tar, directory, disk, offset] = process.argv.slice(2) as [string, string, string, string];
-// For directories that the tar does not list.
+// Sets the mode of directories that the tar does not list.
 process.umask(0o022);
 try {
   await checkEnd(tar);

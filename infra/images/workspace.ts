@@ -7,13 +7,13 @@ import { createBytesBar } from '../terminal/bars.ts';
 import { untilInterrupted } from '../terminal/interrupt.ts';
 
 export interface Workspace {
-  /** For temporary files. Only this user can enter it. */
+  /** Directory for temporary files, private to this user. */
   directory: string;
   /** Aborted by Ctrl-C. */
   signal: AbortSignal;
 }
 
-/** Runs `use` with a temporary directory, and removes that afterwards, also after Ctrl-C. `parent`: @default TMPDIR */
+/** Runs `use` with a temporary directory below `parent` (default: TMPDIR), and removes it afterwards, even after Ctrl-C. */
 export function inWorkspace<T>(use: (workspace: Workspace) => Promise<T>, parent?: string): Promise<T> {
   return untilInterrupted(async (signal) => {
     const place = resolve(parent ?? tmpdir());

@@ -2,13 +2,13 @@ import type { Command } from 'commander';
 
 /** Options of all commands, which the page describes by hand. */
 const EVERYWHERE = ['--dir', '--json', '--help'];
-/** Options that so many commands describe in the same words are listed once. */
+/** An option with the same description in at least this many commands is listed only once. */
 const SHARED_BY_MIN = 8;
 
-/** The pages that explain a group of commands. */
+/** Markdown links to the pages that explain each command group. */
 export type PagesOf = Readonly<Record<string, string>>;
 
-/** A reference of all commands of a program in Markdown, from nothing but what commander's own help shows. */
+/** Generates a Markdown reference of all commands of a program, purely from commander's help. */
 export function describeCommands(program: Command, pagesOf: PagesOf): string {
   const commands = commandsOf(program).toSorted((a, b) => a.name().localeCompare(b.name()));
   const overview = commands.map((each) => [linkTo(each), each.description(), pagesOf[each.name()] ?? '']);
@@ -34,7 +34,7 @@ function chapter(command: Command, shared: SharedOptions): string[] {
   ];
 }
 
-/** What a line of a table can't say: options, examples and explanations. */
+/** The options, examples and notes of a command, which do not fit into its table row. */
 function details(command: Command, shared: SharedOptions): string[] {
   const options = optionsOf(command).filter((option) => !shared.has(option));
   const rows = options.map((option) => option.split('\n'));
@@ -49,7 +49,7 @@ function details(command: Command, shared: SharedOptions): string[] {
 const hasDetails = (command: Command, shared: SharedOptions): boolean =>
   optionsOf(command).some((option) => !shared.has(option)) || textsOf(command).notes.length > 0;
 
-/** Options of many commands, each with the names of these commands. */
+/** Options shared by many commands, each with the names of these commands. */
 type SharedOptions = ReadonlyMap<string, string[]>;
 
 function sharedOptions(program: Command): SharedOptions {
@@ -61,7 +61,7 @@ function sharedOptions(program: Command): SharedOptions {
   return new Map([...users].filter(([, names]) => names.length >= SHARED_BY_MIN));
 }
 
-/** Term and description of each option, on a line each. */
+/** Each option as its term and its description, separated by a newline. */
 function optionsOf(command: Command): string[] {
   const help = command.createHelp();
   return help
@@ -70,7 +70,7 @@ function optionsOf(command: Command): string[] {
     .map((option) => `\`${help.optionTerm(option)}\`\n${help.optionDescription(option)}`);
 }
 
-/** The texts that follow the options in the help of a command: lines that begin with `$` are examples, all others explain. */
+/** Parses the help text after a command's options: lines that begin with `$` are examples, all others are notes. */
 function textsOf(command: Command): { examples: string[]; notes: string[] } {
   const written: string[] = [];
   command.configureOutput({ writeOut: (text) => written.push(text) }).outputHelp();
@@ -83,7 +83,7 @@ function textsOf(command: Command): { examples: string[]; notes: string[] } {
       .split(/\n{2,}/)
       .map((paragraph) => paragraph.trim())
       .filter((paragraph) => paragraph !== '')
-      // Two spaces within a line are a table that somebody has drawn.
+      // Two spaces within a line indicate an aligned table.
       .map((paragraph) => (/\S {2,}\S/.test(paragraph) ? codeBlock(paragraph) : asText(paragraph))),
   };
 }
@@ -94,7 +94,7 @@ const commandsOf = (command: Command): Command[] =>
     .visibleCommands(command)
     .filter((each) => each.name() !== 'help');
 
-/** A group can also do something itself, so it is listed before its commands. */
+/** All subcommands, recursively. A group can have its own action, so it is listed before its commands. */
 const commandsBelow = (command: Command): Command[] => commandsOf(command).flatMap((each) => [each, ...commandsBelow(each)]);
 
 const pathOf = (command: Command): string => (command.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name());
@@ -114,7 +114,7 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
 
 const codeBlock = (text: string, language = ''): string => `\`\`\`${language}\n${text}\n\`\`\``;
 
-/** `<name>` would be an element of HTML, except in code. */
+/** Escapes `<` outside code spans, where `<name>` would be an HTML element. */
 const asText = (text: string): string =>
   text
     .split('`')

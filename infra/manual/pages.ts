@@ -6,8 +6,8 @@ import { describeRoles, describeSettings } from './settings.ts';
 import { loadProgram, ROLE_FACTS, SETTINGS } from './sources.ts';
 
 /**
- * The parts of the manual and of the compose file that say what the code says. They stand between `generated: NAME` and `end`, each in a comment; what stands
- * around them is written by hand. `npm run docs` writes them anew.
+ * Generates the parts of the manual and of the compose file that derive from the code. Each part lies between the comments `generated: NAME` and
+ * `end`; the rest is written by hand. `npm run docs` rewrites them.
  */
 
 const ROOT = new URL('../../', import.meta.url);
@@ -42,9 +42,9 @@ const PAGES_OF: PagesOf = {
 
 export interface Page {
   file: URL;
-  /** As it is. */
+  /** Current contents of the file. */
   text: string;
-  /** As the code has it. */
+  /** Contents with the generated parts up to date. */
   wanted: string;
 }
 

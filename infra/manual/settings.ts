@@ -6,7 +6,7 @@ export interface Setting {
   flag: string;
   /** Such as `FEITIAN_RACK`. */
   variable: string;
-  /** For people. @default none */
+  /** The default as the manual shows it. @default none */
   default?: string;
   description: string;
 }
@@ -18,7 +18,7 @@ export function describeSettings(settings: readonly Setting[]): string {
   );
 }
 
-/** What a process can do, and the settings that it then requires. */
+/** A role's description, and the settings that it requires. */
 export interface RoleFacts {
   name: string;
   about: string;

@@ -5,7 +5,7 @@ import { ROLES } from '../roles/all.ts';
 import { ALL_SETTINGS } from '../settings.ts';
 import type { RoleFacts, Setting } from './settings.ts';
 
-/** Where the manual finds what it describes. */
+/** Directory of the commands that the manual describes. */
 
 /** The `feitian` command with all its groups. */
 export async function loadProgram(): Promise<Command> {
@@ -25,7 +25,7 @@ export async function loadProgram(): Promise<Command> {
   }
 }
 
-/** Defaults that differ from machine to machine. */
+/** Descriptions of the defaults that depend on the host. */
 const OF_THE_MACHINE: Readonly<Record<string, string>> = { FEITIAN_CPU: 'all processors', FEITIAN_MEMORY_MIB: 'half of the memory' };
 
 export const SETTINGS: readonly Setting[] = ALL_SETTINGS.map(({ flag, variable, about, schema, repeats }) => ({

@@ -31,7 +31,7 @@ interface PrometheusConfig {
   }[];
 }
 
-/** Only Alertmanager has a fixed address. All other processes are found. */
+/** Only Alertmanager has a fixed address. All other targets come from service discovery. */
 interface StaticConfig {
   targets: string[];
 }
@@ -57,7 +57,7 @@ interface ShennongReceiver {
   webhook_configs: { url: string; http_config?: { authorization: Authorization } }[];
 }
 
-/** alertmanager.yml with the address of a local cluster's Shennong, and with the people who are told. */
+/** alertmanager.yml with the address of a local cluster's Shennong, and with the notification recipients. */
 export async function localAlertmanagerConfig({
   shennong,
   httpTokenFile,

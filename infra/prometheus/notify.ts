@@ -1,4 +1,4 @@
-/** Who is told of alerts, beside Shennong: the receivers in the configuration of Alertmanager. */
+/** The recipients of alerts besides Shennong, which become receivers in Alertmanager's configuration. */
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { SMTPS_PORT } from '../../services/shennong/jobs-contract.ts';
@@ -12,11 +12,11 @@ export const notifySchema = z.object({
 });
 export type Notify = z.output<typeof notifySchema>;
 
-/** Beside the configuration of Alertmanager, which each start of the cluster writes anew. */
+/** File with the recipients. It is separate from Alertmanager's configuration, which each start of the cluster rewrites. */
 export const NOTIFY_FILE = 'notify.json';
 
 const PEOPLE = 'people';
-/** People get one message for alerts that come together, and hear again only of what goes on. */
+/** Alerts that fire together are grouped into one message, which is repeated only while they keep firing. */
 const ROUTE = { receiver: PEOPLE, group_by: ['alertname'], group_wait: '10s', group_interval: '1m', repeat_interval: '4h' };
 const SUMMARIES = '{{ range .Alerts }}{{ .Status }}: {{ .Annotations.summary }}\n{{ .Annotations.description }}\n{{ end }}';
 
@@ -25,7 +25,7 @@ export interface AlertmanagerConfig {
   receivers: { name: string; [configs: string]: unknown }[];
 }
 
-/** @returns undefined if nobody was chosen */
+/** @returns undefined if no recipients were configured */
 export async function readNotify(file: string): Promise<Notify | undefined> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error;
@@ -33,7 +33,7 @@ export async function readNotify(file: string): Promise<Notify | undefined> {
   return text === undefined ? undefined : notifySchema.parse(JSON.parse(text));
 }
 
-/** @returns the same configuration with these people, and no others */
+/** @returns the configuration with its recipients replaced by these */
 export function withPeople({ route, receivers, ...others }: AlertmanagerConfig, notify: Notify | undefined): AlertmanagerConfig {
   const { routes: _, ...top } = route;
   const own = receivers.filter(({ name }) => name !== PEOPLE);
@@ -42,7 +42,7 @@ export function withPeople({ route, receivers, ...others }: AlertmanagerConfig, 
   return { ...others, route: { ...top, routes }, receivers: [...own, { name: PEOPLE, ...configsOf(notify) }] };
 }
 
-/** The settings of a receiver that tells all of them. */
+/** The settings of an Alertmanager receiver that notifies all recipients. */
 export function configsOf({ to, smtp }: Notify): Record<string, object[]> {
   const configs: Record<string, object[]> = { webhook_configs: [], slack_configs: [], email_configs: [] };
   for (const target of to) {
@@ -64,8 +64,8 @@ const slackConfig = (url: string): object => ({
 function mailConfig(to: string, { host, user, passwordFile, from }: NonNullable<Notify['smtp']>): object {
   const sender = from ?? (user?.includes('@') ? user : `feitian@${host.replace(/:\d+$/, '')}`);
   const login = user ? { auth_username: user, ...(passwordFile ? { auth_password_file: passwordFile } : {}) } : {};
-  // This setting means STARTTLS. On port 465 Alertmanager uses TLS from the start, and versions before 0.31 would then look for STARTTLS in vain. Without a
-  // login, a mail server inside a network often has no TLS at all.
+  // `require_tls` means STARTTLS. On port 465 Alertmanager uses implicit TLS, and versions before 0.31 would then fail to find STARTTLS. Without a
+  // login, a mail server on an internal network often has no TLS at all.
   const startTls = user !== undefined && !host.endsWith(`:${SMTPS_PORT}`);
   return { to, from: sender, smarthost: host, send_resolved: true, ...login, require_tls: startTls };
 }
@@ -82,7 +82,7 @@ export function targetProblem(target: string, hasSmtp: boolean): string | undefi
   return `${withoutLogin(target)} is neither a web address, nor slack:https://…, nor mailto:…${hint}`;
 }
 
-/** Hides all that could be a user and a password, also in an address that can't be parsed. */
+/** Redacts anything that could be a user name and password, even in a URL that can't be parsed. */
 export function withoutLogin(target: string): string {
   if (target.startsWith('mailto:') || !/:.*@/s.test(target)) return target;
   const address = target.replace(/^slack:/, '');

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { writePrivateFile } from '../cluster/private-file.ts';
 import { NOTIFY_FILE, type Notify, readNotify } from './notify.ts';
 
-/** How soon a new password counts. */
+/** How often the password file is checked for changes. */
 const LOOK_MS = 10_000;
 
-/** `directory`: that of Alertmanager. */
+/** Path of the copy in Alertmanager's directory. */
 const copyIn = (directory: string): string => join(directory, 'smtp-password');
 
 export function withPasswordCopy(directory: string, notify: Notify): Notify {
@@ -24,7 +24,7 @@ export async function copyPassword(directory: string, { smtp }: Notify): Promise
   if (password !== copied) writePrivateFile(copyIn(directory), password);
 }
 
-/** Keeps the copy up to date for as long as this process runs. While the password file cannot be read, the last copy counts. */
+/** Keeps the copy up to date for as long as this process runs. While the password file is unreadable, the last copy stays in use. */
 export function followPassword(directory: string): void {
   const look = async (): Promise<void> => {
     const notify = await readNotify(join(directory, NOTIFY_FILE));

@@ -1,8 +1,8 @@
 /**
- * Sends a test message to people, and finds out what came back.
+ * Sends a test notification to each recipient and reports the result.
  *
- * An Alertmanager of its own sends it, because only what Alertmanager can do counts: a client of ours would trust other certificates and log in in other ways. It
- * has one receiver for each address, and says in its log how each attempt went.
+ * A temporary Alertmanager sends it, because a client of ours would trust other certificates and log in differently. It has one receiver for each
+ * address, and logs the outcome of each attempt.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,16 +17,16 @@ import { freePort } from '../cluster/ports.ts';
 import type { Environment } from '../temporal-config.ts';
 import { configsOf, type Notify } from './notify.ts';
 
-/** Mail servers may let a stranger wait for some seconds before they answer. */
+/** Mail servers may delay their response to an unknown client by some seconds. */
 const ANSWER_MS = 30_000;
 
 export interface TestMessage {
   to: string;
-  /** Why it was not taken. */
+  /** Why the delivery failed. */
   error?: string;
 }
 
-/** `program`: Alertmanager. `cluster`: the one whose alerts these people will get. */
+/** `program` is the path of Alertmanager, and `cluster` the name shown in the message. */
 export async function sendTestMessages(program: string, notify: Notify, cluster: string, env: Environment): Promise<TestMessage[]> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-notify-'));
   const config = join(directory, 'alertmanager.yml');
@@ -58,7 +58,7 @@ function configFor({ to, ...others }: Notify): object {
   return { route: { receiver: receiverOf(0), group_wait: '0s', routes }, receivers };
 }
 
-/** A redirect usually turns the message into a request without content, and the answer to that would look like success. */
+/** A redirect usually turns the POST into a request without a body, whose response would look like success. */
 function withoutRedirects(configs: Record<string, object[]>): Record<string, object[]> {
   const plain = (config: object): object => ({ ...config, http_config: { follow_redirects: false } });
   const { webhook_configs = [], slack_configs = [] } = configs;
@@ -76,7 +76,7 @@ async function postAlert(address: string, cluster: string, signal: AbortSignal):
   while (!(await fetch(`http://${address}/api/v2/alerts`, request).catch(() => undefined))?.ok) await delay(50, undefined, { signal });
 }
 
-/** How the first attempt went, by receiver. Errors: what Alertmanager said last, if it ended by itself. */
+/** The outcome of the first attempt, by receiver. Throws with Alertmanager's last log line if it exits unexpectedly. */
 async function readAnswers(
   alertmanager: ChildProcessByStdio<null, null, Readable>,
   count: number,
@@ -93,7 +93,7 @@ async function readAnswers(
   return answers;
 }
 
-/** What a line of Alertmanager's log says of an attempt, if anything. Versions 0.21 to 0.34 use the same words. */
+/** Parses the outcome of an attempt from a line of Alertmanager's log, if it has one. Versions 0.21 to 0.34 use the same wording. */
 export function answerIn(line: string): { receiver: string; error?: string } | undefined {
   const { msg, receiver, err } = parseLine(line);
   if (receiver && msg === 'Notify success') return { receiver };

@@ -5,13 +5,12 @@ import { askControl, type ControlQuestion } from '../cluster/control.ts';
 import { layoutOf } from '../cluster/layout.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
 
-/** Errors that may not occur again at the next try. */
+/** Transient errors, after which the activity is retried. */
 const AGAIN: readonly ClusterCode[] = ['NotRunning', 'Leftovers'];
 
 /**
- * Adds and removes the machines of nodes. In a local cluster (FEITIAN_DIR) the launcher does this through its control socket. In other clusters a
- * person does it.
- * If the launcher is dead, the activity is retried until it is back, because nobody else can start nodes.
+ * Provisions and removes nodes. In a local cluster (FEITIAN_DIR) the launcher does this through its control socket; in other clusters an operator
+ * does. If the launcher is dead, the activity is retried until it is back, because nothing else can start nodes.
  */
 export function createNodeProvider(dir: string | undefined): NodeProvider {
   const layout = dir === undefined ? undefined : layoutOf(dir);

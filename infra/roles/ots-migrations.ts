@@ -1,4 +1,4 @@
-/** The schema `ots` in a database of RDS. It gets the migrations of the cluster that have `ots` in their name, and records them in `ots.migrations`. */
+/** When OTS keeps its tables in an RDS database, that database gets the cluster's migrations with `ots` in their name, recorded in `ots.migrations`. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import postgres from 'postgres';
@@ -6,7 +6,9 @@ import { MIGRATION_LOCK, MIGRATIONS_FOLDER } from '../database.ts';
 
 export const isOtsMigration = (file: string): boolean => /^\d+_ots([_-].*)?\.sql$/.test(file);
 
-/** See `Machine.migrate`. Several processes can call this at once. */
+/**
+ * Brings the schema `ots` up to date. Safe to call from several processes at once. @returns false if the schema is missing and `mayCreate` is not set
+ */
 export async function migrateOts(url: string, { mayCreate }: { mayCreate: boolean }, folder = MIGRATIONS_FOLDER): Promise<boolean> {
   const files = (await readdir(folder)).filter(isOtsMigration).sort();
   const client = postgres(url, { max: 1, prepare: false, onnotice: () => {}, connect_timeout: 5 });
@@ -16,7 +18,7 @@ export async function migrateOts(url: string, { mayCreate }: { mayCreate: boolea
       const isMade = (await sql`select from pg_tables where schemaname = 'ots' and tablename = 'migrations'`).length > 0;
       if (!isMade && !mayCreate) return false;
       const applied = isMade ? (await sql`select name from ots.migrations`).map(({ name }) => name) : [];
-      // It writes nothing if all are applied, so a front can start while the database is read-only.
+      // Writes nothing if all migrations are applied, so a frontend can start while the database is read-only.
       for (const file of files.filter((each) => !applied.includes(each))) {
         await sql.unsafe(await readFile(join(folder, file), 'utf8'));
         await sql`create table if not exists ots.migrations (name text primary key)`;

@@ -33,7 +33,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const log = createLogger({ role: 'tubo', node: node.id });
   await prepareRuntime(log);
   const [connection, workflows] = await Promise.all([connectWorker(temporal), createWorkflowPort(temporal)]);
-  // The agent first: it adopts the services that run, and takes back the entry of the last Tubo, which the next one then replaces.
+  // Start the Dayu agent first: it adopts the running services, and reclaims the previous Tubo's entry in Nuwa, which the new Tubo then replaces.
   let used: InstancesUse | undefined;
   let tubo: Tubo | undefined;
   const onUse = (use: InstancesUse): void => {

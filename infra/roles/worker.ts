@@ -150,13 +150,13 @@ function createWorker(
     workflowBundle,
     activities,
     interceptors: { activity: [traceActivities] },
-    // Two of these polls take new workflows, the others take steps of those that run here. So when many jobs come at once, the first ones end before the last
-    // ones begin. There must be more executions than polls, because a poll that waits counts as one.
+    // Two of these pollers take new workflows; the others poll the sticky queue for workflows that already run here. So when many jobs arrive at
+    // once, the first ones end before the last ones begin. There must be more executions than pollers, because a waiting poll occupies a slot.
     maxConcurrentWorkflowTaskPolls: 10,
     maxConcurrentWorkflowTaskExecutions: 12,
     maxConcurrentActivityTaskPolls: 10,
     maxConcurrentActivityTaskExecutions: 100,
-    // A pause cancels steps, and they learn of it in the reply to a heartbeat.
+    // A pause cancels activities, which learn of it in the reply to a heartbeat.
     maxHeartbeatThrottleInterval: '1 second',
     // How long a workflow waits for its worker if that was killed; half of the default. With a shorter time, workflows would be replayed elsewhere
     // although their worker is only busy.

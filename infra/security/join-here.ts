@@ -13,9 +13,9 @@ import { join } from '../../services/zhongkui/ops/join.ts';
 import { createJoinContext } from '../../services/zhongkui/ops/join-context.ts';
 
 /**
- * Issues the certificate for the machine that has the certificate authority. It works directly on the authority's files, with the same code as
- * the server. It cannot ask a server, because none is running yet, and because the machine may have no certificate or one that expired while it
- * was switched off.
+ * Issues the certificate for the host that has the certificate authority. It works directly on the authority's files, with the same code as the
+ * server. It cannot ask a server, because none is running yet, and because the host may have no certificate or one that expired while it was switched
+ * off.
  */
 export interface HereOptions {
   /** Data directory of role `zhongkui`. If it has no authority, a new one is made. */
@@ -32,7 +32,10 @@ const TOKEN_TTL_MS = 60_000;
 /** Processes renew the certificate when a third of its lifetime is left. If less than this is left, they failed to do so. */
 const LEFT_SHARE_MIN = 1 / 4;
 
-/** Returns the machine's current certificate, or a new one if it was issued by another authority, has other addresses, is not valid yet, or is about to expire. */
+/**
+ * Returns the host's current certificate, or a new one if it was issued by another authority, has other addresses, is not valid yet, or is about to
+ * expire.
+ */
 export async function joinHere({
   directory,
   cluster,

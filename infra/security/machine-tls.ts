@@ -7,9 +7,8 @@ import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
 import { type CertificateAnswer, joinService, type RenewRequest, ZHONGKUI_JOIN_SERVICE } from '../../services/zhongkui/join-contract.ts';
 
 /**
- * This machine's certificate, for everything that the process serves and calls. It is loaded first, because no other process can be reached
- * without it, not even Nuwa, through which it is renewed. So at first the process only uses the certificate in the files. After `renewBy` it also
- * renews it.
+ * The host certificate, for all connections that this process serves or opens. It is loaded first, because no other process can be reached without
+ * it, not even Nuwa, through which it is renewed. So at first the process only uses the certificate in the files. After `renewBy` it also renews it.
  */
 export interface MachineTls {
   renewBy(renew: Renew): void;
@@ -28,7 +27,7 @@ export async function openMachineTls(files: NonNullable<SecurityConfig['tls']>, 
   const ended = new Promise<never>((_, reject) => {
     end = reject;
   });
-  ended.catch(() => {}); // avoid an unhandled rejection; those who wait still get the error
+  ended.catch(() => {}); // avoid an unhandled rejection; awaiting callers still get the error
   // A renewal that is still running when the process stops is cancelled.
   const renew: Renew = (request) => Promise.race([ended, renewing.then((by) => by(request))]);
   const keeper = await openCertificateKeeper({ files, ask: { renew }, log });

@@ -5,7 +5,7 @@ import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { delegate, openGuard, openIdentity, reportToken } from '../../services/zhongkui/client.ts';
 import type { ProcessIdentity, SecurityConfig } from '../../services/zhongkui/contract.ts';
 
-/** The identity of this process, the check of its callers, and its Nuwa client, through which it learns about revocations. */
+/** The identity of this process, the guard that authenticates its callers, and the Nuwa client through which it learns about revocations. */
 export interface ProcessSecurity {
   identity: ProcessIdentity;
   guard: Guard;
@@ -13,7 +13,9 @@ export interface ProcessSecurity {
   nuwa?: NuwaClient;
   /** Connects to Nuwa later, for a process that starts before it. */
   followAt(addresses: readonly string[]): Promise<NuwaClient>;
-  /** Ends the session with Nuwa. A process that runs a Nuwa server must do so before that server stops, because later nobody may answer. */
+  /**
+   * Ends the Nuwa session. A process that runs a Nuwa server must do so before that server stops, because afterwards no server may be left to answer.
+   */
   leave(): Promise<void>;
   close(): Promise<void>;
 }

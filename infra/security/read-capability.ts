@@ -2,7 +2,7 @@ import { parseCapability } from '../../services/zhongkui/client.ts';
 import { type Capability, ZhongkuiError } from '../../services/zhongkui/contract.ts';
 import { ROLES } from '../roles/all.ts';
 
-/** Reads a right as people type it. Errors: InvalidCapability, also if no service of the cluster has such resources. */
+/** Parses a capability as users type it. Errors: InvalidCapability, also if no service of the cluster has such resources. */
 export function readCapability(text: string): Capability {
   const capability = parseCapability(text);
   const schemes = [...ROLES.values()].flatMap(({ guards }) => (guards ? [`${guards}://`] : []));

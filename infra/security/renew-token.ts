@@ -1,4 +1,7 @@
-/** A process asks the role `zhongkui` for its next token when half of the present one's time is over. It notices the new file as it does a copied one. */
+/**
+ * A process asks the role `zhongkui` for a new token when the current one is past half its lifetime. It reloads the new key file as it would a
+ * manually copied one.
+ */
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
@@ -28,7 +31,7 @@ export function keepTokenFresh(options: Renewal): void {
     if (leftMs < (expiresAtMs - notBeforeMs) / 2)
       try {
         const next = await ask(options, { id, publicKey: formatPublicKey(keyPair) });
-        // Somebody may have copied another key there meanwhile.
+        // An operator may have replaced the key file meanwhile.
         if ((await readKeyFile(file)).token === token) await writeKeyFile(file, { keyPair, token: next });
         log.info({ file }, 'token.renewed');
       } catch (error) {

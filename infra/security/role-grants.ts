@@ -2,10 +2,7 @@ import type { Rights } from '../../services/roles/contract.ts';
 import { type Capability, OPERATIONS } from '../../services/zhongkui/contract.ts';
 import { ROLES, type RoleName, roleOf } from '../roles/all.ts';
 
-/**
- * Roles that register in Nuwa need a session and a registration, and read the revocations. Nuwa's tree is open to every authenticated caller
- * (design, section 7).
- */
+/** Rights of every role: it needs a Nuwa session and a registration, and reads the revocations. Nuwa's tree is open to every authenticated caller. */
 const member: Rights = (at) => [
   { resource: at('nuwa'), operations: ['read', 'write'] },
   { resource: at('zhongkui', 'revoked'), operations: ['read'] },

@@ -6,9 +6,8 @@ import { inKeys } from './keys-lock.ts';
 import { adminGrants, grantsOfAll } from './role-grants.ts';
 
 /**
- * Makes the keys of a deployment on many machines. In a local cluster, the launcher does this at each start (cluster/identities.ts). Every
- * process gets its own key, with a token for the rights of its roles. Running it again only renews tokens that are past half of their lifetime or
- * have other rights.
+ * Makes the keys of a multi-host deployment. In a local cluster, the launcher does this at each start (cluster/identities.ts). Every process gets its
+ * own key, with a token for the rights of its roles. Running it again only renews tokens that are past half of their lifetime or have other rights.
  */
 export interface KeyedProcess {
   /** The name after `service/`, such as `worker`, `nuwa/nuwa-1` or `node/m1`. */
@@ -27,7 +26,7 @@ export interface Deployment {
 
 const NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 
-/** Errors: BadConfig, with all mistakes. */
+/** The processes of a deployment that need a key. Errors: BadConfig, which lists all problems. */
 export function processesOf({ nodes = [], nuwaServers = [], together = {} }: Deployment): KeyedProcess[] {
   const ofNodes = ROLE_NAMES.filter((role) => roleOf(role).needs.node);
   const problems = [...nodes, ...nuwaServers, ...Object.keys(together)]

@@ -15,12 +15,12 @@ export async function cacheDirectory(env: Environment = process.env): Promise<st
     try {
       await mkdir(place, { recursive: true, mode: 0o700 });
       await access(place, constants.W_OK | constants.X_OK);
-      // Anybody can create this directory in the shared temporary directory, and put programs into it that we would run. So check its owner.
+      // Any user can create this directory in the shared temporary directory, and plant programs that we would run. So check its owner.
       if (place === shared && !(await isOwn(place, uid))) continue;
       keepFresh(place);
       return place;
     } catch {
-      // Try the next place.
+      // Try the next candidate.
     }
   }
   throw new Error(`no directory for programs is writable: ${places.join(', ')}`);

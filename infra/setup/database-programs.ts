@@ -1,4 +1,4 @@
-/** The programs for databases on this machine. What is missing is installed where that needs no rights; otherwise the error says what to install. */
+/** Finds the programs that RDS needs on this host. Missing ones are installed if that needs no privileges; otherwise the error says what to install. */
 import { messageOf } from '../../services/base/errors.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { RdsError } from '../../services/rds/contract.ts';
@@ -11,14 +11,14 @@ import { findPython, pipInstall } from './python.ts';
 
 /** The keeper relies on details of this version (services/rds/keeper/patroni.ts). */
 const PATRONI = '4.1.5';
-/** What its server needs. Its other requirements are for `patronictl`. */
+/** Dependencies of Patroni's server. Its other requirements are only for `patronictl`. */
 const PATRONI_NEEDS = ['kazoo==2.11.0', 'psycopg[binary]>=3.1,<4', 'psutil', 'PyYAML', 'urllib3', 'python-dateutil'];
-/** The first version that keeps prepared statements in a pool of transactions. Most drivers use them. */
+/** The first version that supports prepared statements with transaction pooling. Most drivers use them. */
 const PGBOUNCER_FOR_POOL = { minorMin: 21, purpose: '--pool' };
-/** The first version that passes on replication connections. */
+/** The first version that proxies replication connections. */
 const PGBOUNCER_FOR_REPLICATION = { minorMin: 23, purpose: '--pool together with a user who has --access replication' };
 
-/** `machine`: its name, for messages. */
+/** `host` names this host in error messages. */
 export function databasePrograms(machine: string): DatabasePrograms {
   const missing = (what: string, cause: unknown): RdsError =>
     new RdsError('ProgramMissing', `${machine} ${what}: ${messageOf(cause)}`, { cause });

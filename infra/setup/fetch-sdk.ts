@@ -8,7 +8,7 @@ import type { Way } from './fetch.ts';
 
 /** Without a network, give up after this time without a first byte, so that the start is not delayed. */
 const FIRST_BYTES_MS_MAX = 6_000;
-/** Once the download has started, allow for a slow line: 45 MB in five minutes is 150 KB/s. */
+/** Once the download has started, allow for a slow connection: 45 MB in five minutes is 150 KB/s. */
 const DOWNLOAD_MS_MAX = 5 * 60_000;
 
 const DOWNLOADER = fileURLToPath(new URL('./sdk-download.mjs', import.meta.url));

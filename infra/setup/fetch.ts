@@ -12,7 +12,7 @@ export interface Way {
 
 export type Fetched = { path: string; title: string } | { tried: { title: string; reason: string }[] };
 
-/** Tries the ways in order, and keeps the first program that runs. */
+/** Tries the fetchers in order, and keeps the first program that runs. */
 export async function fetchProgram(cache: string, program: Program, ways: readonly Way[]): Promise<Fetched> {
   const tried: { title: string; reason: string }[] = [];
   for (const way of ways) {

@@ -9,7 +9,7 @@ import { publicDirectory } from './postgres.ts';
 const COMPLETE = '.complete';
 const INSTALL_MS_MAX = 15 * 60_000;
 
-/** Directory for the programs of databases. If we are root, another user runs them. */
+/** Directory for the programs that RDS installs. If we are root, it is public, because another user runs them. */
 export async function installations(): Promise<string> {
   const directory = join(process.getuid!() === 0 ? await publicDirectory() : await cacheDirectory(), 'databases');
   await mkdir(directory, { recursive: true });
@@ -23,7 +23,10 @@ export const isInstalled = (directory: string): Promise<boolean> =>
     () => false,
   );
 
-/** Installs into a directory, unless that is done. Several nodes on one machine wait for each other. It is not renamed, because conda writes its path into files. */
+/**
+ * Installs into a directory, unless that is already done. A lock serialises the nodes of one host. There is no staging directory, because conda
+ * writes the path into its files.
+ */
 export async function installOnce(name: string, install: (directory: string) => Promise<void>): Promise<string> {
   const directory = join(await installations(), name);
   if (await isInstalled(directory)) return directory;
@@ -39,7 +42,7 @@ export async function installOnce(name: string, install: (directory: string) => 
   }
 }
 
-/** Runs an installer. Everybody may read what it makes, whatever our umask. @returns its output */
+/** Runs an installer with umask 022, so that its files are world-readable. @returns its output */
 export async function runInstaller(command: readonly string[]): Promise<string> {
   return (await runProgram('/bin/sh', ['-c', 'umask 022 && exec "$@"', 'sh', ...command], { timeoutMs: INSTALL_MS_MAX })).stdout;
 }

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 export interface Program {
   /** File name on PATH and in the cache. */
   name: string;
-  /** Starts the program and returns its version. Fails if it does not run on this machine or is a different program. */
+  /** Starts the program and returns its version. Fails if it does not run on this host or is a different program. */
   version(path: string): Promise<string>;
 }
 
 /**
- * The cache of downloaded programs: `<cache>/<program>/<version>/<program>`. A program is downloaded to another name on the same disk and then
- * renamed, so it is always complete. If two processes download it at once, the second rename replaces the file with the same contents.
+ * Moves a downloaded program into the cache, `<cache>/<program>/<version>/<program>`. The last step is an atomic rename, so a cached program is
+ * always complete. If two processes download it at once, the second rename replaces the file with the same contents.
  */
 export async function placeProgram(cache: string, program: Program, version: string, from: string): Promise<string> {
   const directory = join(cache, program.name, version);
@@ -29,7 +29,7 @@ export async function placeProgram(cache: string, program: Program, version: str
   return join(directory, program.name);
 }
 
-/** The newest cached version of `program` that runs on this machine. */
+/** The newest cached version of `program` that runs on this host. */
 export async function cachedProgram(cache: string, program: Program): Promise<string | undefined> {
   const versions = await readdir(join(cache, program.name)).catch(() => [] as string[]);
   for (const version of versions.sort((a, b) => b.localeCompare(a, 'en', { numeric: true }))) {

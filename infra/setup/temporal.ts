@@ -1,6 +1,6 @@
 /**
- * Finds Temporal, in this order: the server at TEMPORAL_ADDRESS, `temporal` on PATH, the one in the cache, and then the first download that
- * works. If the program is in one of these places, no network is needed.
+ * Finds Temporal, in this order: the server at TEMPORAL_ADDRESS, `temporal` on PATH, the cache, and then the first download that works. Only the
+ * download needs a network.
  */
 import { join } from 'node:path';
 import { runProgram } from '../../services/base/run-program.ts';
@@ -34,7 +34,7 @@ const CLI_WAYS: readonly Way[] = [
 const TEST_SERVER: Program = {
   name: 'temporal-test-server',
   async version(path) {
-    // It has no flags and takes any argument for a port. Its error message shows that it runs.
+    // The test server has no flags and parses any argument as a port. Its error message proves that it runs.
     const said = await runProgram(path, ['--version'], { timeoutMs: 20_000 }).catch((error: Error) => error.message);
     if (!String(said).includes('testserver')) throw new Error(`${path} does not run: ${said}`);
     return 'unknown';
@@ -54,7 +54,7 @@ export interface FoundProgram {
 
 export interface FindOptions {
   env?: Environment;
-  /** For tests. */
+  /** Overrides the fetchers, for tests. */
   ways?: readonly Way[];
 }
 

@@ -1,26 +1,26 @@
-/** The files with which systemd runs the processes of Feitian. See systemd.service(5), systemd.kill(5) and systemd.exec(5). */
+/** Generates the systemd units that run Feitian's processes. See systemd.service(5), systemd.kill(5) and systemd.exec(5). */
 import { CONTROLLERS } from '../../services/base/enable-controllers.ts';
 import { ROLE_NAMES, type RoleName } from '../roles/all.ts';
 
 export interface Unit {
   /** Such as `feitian-tubo.service`. */
   name: string;
-  /** The settings are a file of their own that only root can read, because they may have passwords. */
+  /** The unit file, and a separate settings file that only root can read, because settings may contain passwords. */
   files: { path: string; mode: number; text: string }[];
 }
 
 export interface UnitFacts {
-  /** The program and the arguments that mean `feitian`. */
+  /** The program and arguments that run `feitian`. */
   feitian: readonly string[];
   user: string;
-  /** Where relative paths in the settings begin. */
+  /** Base of relative paths in the settings. */
   workingDirectory: string;
-  /** Their disks must be mounted first. */
+  /** Directories whose disks must be mounted before the unit starts. */
   directories: readonly string[];
   settings: Readonly<Record<string, string>>;
 }
 
-/** A role runs once on a machine, so one of them can name the process. */
+/** The unit of a process with these roles. A role runs once per host, so the unit is named after one of them. */
 export function roleUnit(roles: readonly RoleName[], facts: UnitFacts): Unit {
   const main = roles.includes('tubo') ? 'tubo' : ROLE_NAMES.find((role) => roles.includes(role))!;
   // Units stop in the opposite order. Tubo's services need the others until they have ended.
@@ -67,7 +67,7 @@ const OF_TUBO = [
   `ExecStopPost=-${commandLine(['/bin/sh', '-c', DISABLE_CONTROLLERS])}`,
 ];
 
-/** `options`: those of `feitian up`, with `--dir`. */
+/** The unit of a whole local cluster. `options` are the arguments of `feitian up`, including `--dir`. */
 export function localClusterUnit(name: string, dir: string, options: readonly string[], facts: UnitFacts): Unit {
   return unitOf(`feitian-cluster-${name}`, facts, {
     unit: [`Description=Feitian: the cluster ${name}`],

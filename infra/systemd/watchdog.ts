@@ -2,10 +2,7 @@ import { execFile } from 'node:child_process';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 
-/**
- * Tells systemd that this process does not hang, if its unit has `WatchdogSec`. Node can't write to the socket for that, which takes datagrams, so
- * `systemd-notify` does.
- */
+/** Sends keep-alives to systemd's watchdog, if the unit has `WatchdogSec`. Uses `systemd-notify`, because Node can't write to a unix datagram socket. */
 export function feedWatchdog(log: Logger): void {
   const { NOTIFY_SOCKET, WATCHDOG_USEC, PATH } = process.env;
   if (!NOTIFY_SOCKET || !(Number(WATCHDOG_USEC) > 0)) return;

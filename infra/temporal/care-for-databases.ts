@@ -16,7 +16,10 @@ import { databaseWorkflowId } from '../../services/rds/work-contract.ts';
 import { readRestored } from '../backup/restored-file.ts';
 
 const LOOK_EVERY_MS = 15_000;
-/** Longer than a reboot, because a new standby must copy the whole database. A move that fails is tried again after the same time. */
+/**
+ * How long a node must be down before its standbys move. Longer than a reboot, because a new standby must copy the whole database. A failed move is
+ * retried after the same time.
+ */
 const LOST_MS = 10 * 60_000;
 
 export interface Care {
@@ -32,7 +35,10 @@ export function startCaringForDatabases(care: Care): Loop {
   return startLoop({ name: 'rds.care', intervalMs: LOOK_EVERY_MS, clock: systemClock, log: care.log, round: () => round(Date.now()) });
 }
 
-/** Reports the databases, moves standbys away from lost nodes, and deletes the backups of those that were removed long ago. All workers do this. */
+/**
+ * One round of RDS maintenance: reports metrics, moves standbys off lost nodes, and deletes the backups of databases that were removed long ago.
+ * Every worker runs it.
+ */
 export function createCareRound(care: Care): (nowMs: number) => Promise<void> {
   const { nuwa, client, log } = care;
   const records = new Records(nuwa);

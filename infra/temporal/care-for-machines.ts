@@ -18,14 +18,14 @@ import type { Care as Services } from './care-for-databases.ts';
 const LOOK_EVERY_MS = 2_000;
 const WITHOUT_MACHINES_MS = 15_000;
 
-/** Reports the machines, and starts the workflow `ecsCare` for those that need it. All workers do this. */
+/** Reports metrics of ECS guests, and starts the workflow `ecsCare` for guests that need recovery. Every worker runs this loop. */
 export function startCaringForMachines(services: Omit<Services, 'pangu'> & { dayuMaster: ServiceClient<typeof dayuMasterService> }): Loop {
   const { nuwa, dayuMaster, client, log } = services;
   const report = createReport();
-  /** By id. `dueMs`: when the workflow is started next. */
+  /** Pending action of each guest, by guest id. `dueMs` is when its workflow is started next. */
   let needs = new Map<string, { care: Care; dueMs: number }>();
 
-  /** An upgrade restarts every node, and the machines of a restored cluster wait for its operator. */
+  /** No boots during an upgrade, which restarts every node, or while the guests of a restored cluster wait for its operator. */
   const mayBoot = async (name: string): Promise<boolean> => {
     if (await isUpgrading(nuwa)) return false;
     const service = await dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));

@@ -11,7 +11,7 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 const LOOK_MS = 15_000;
 /** Number of runs per query to Temporal. */
 const RUNS_AT_ONCE = 50;
-/** Directories beside those of the runs. */
+/** Directories in the same parent that do not belong to a run. */
 const OTHERS = [FAILED_JOBS_DIRECTORY, SENT_PROGRAMS_DIRECTORY];
 
 export function startCleaningEndedJobs({ pangu, client, log }: { pangu: PanguClient; client: Client; log: Logger }): Loop {

@@ -1,4 +1,4 @@
-/** Removes what failed jobs have kept for a retry, when it is a day old. */
+/** Removes the files that failed jobs kept for a retry, once they are a day old. */
 import { systemClock } from '../../services/base/clock.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';

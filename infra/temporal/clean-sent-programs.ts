@@ -1,7 +1,7 @@
 /**
- * `feitian job submit` sends programs into Pangu, and many jobs may use the same archive. An archive is removed when no job was submitted with it for 60 days
- * and every job that still runs began after that. Temporal keeps a job that has ended for less time, so a job that can be reset still finds its programs.
- * Archives that a schedule names are kept.
+ * `feitian job submit` uploads programs to Pangu, and many jobs may use the same archive. An archive is removed when no job was submitted with it for
+ * 60 days and every job that still runs began after that. Temporal's retention is shorter, so a job that can be reset still finds its programs.
+ * Archives that a schedule refers to are kept.
  */
 import { basename } from 'node:path/posix';
 import type { Client } from '@temporalio/client';
@@ -44,7 +44,7 @@ export async function cleanSentPrograms({
   if (unused.length > 0) log.info({ archives: unused.length }, 'job.programs-removed');
 }
 
-/** The inputs of all schedules as one text, also of those that other clients have made. */
+/** The inputs of all schedules as one string, including schedules that other clients created. */
 async function scheduledInputs({ schedule }: Pick<Client, 'schedule'>): Promise<string> {
   const inputs: unknown[] = [];
   for await (const { scheduleId } of schedule.list()) inputs.push((await schedule.getHandle(scheduleId).describe()).action.args);

@@ -11,10 +11,10 @@ const WAIT_MS = 30_000;
 
 const CLOUD = /\.(tmprl\.cloud|temporal\.io)(:\d+)?$/;
 
-/** gRPC would take a web proxy from the environment, but workers never do. Only Temporal's own cloud is outside for everybody. */
+/** gRPC would use a web proxy from the environment, but workers never do. So the proxy is allowed only for Temporal Cloud, which is always external. */
 const channelArgsOf = ({ address }: TemporalConfig): Record<string, number> => (CLOUD.test(address) ? {} : { 'grpc.enable_http_proxy': 0 });
 
-/** It does not wait for the server, and tries each call once. */
+/** A client that connects on first use and does not retry calls. */
 export async function lazyClient(config: TemporalConfig): Promise<Client> {
   const connection = Connection.lazy({ ...(await connectionOptions(config)), channelArgs: channelArgsOf(config), interceptors: [] });
   return new Client({ connection, namespace: config.namespace });

@@ -10,8 +10,8 @@ import { isExpiryPaused } from '../backup/restored-file.ts';
 const ASK_MS = 10 * 60_000;
 
 /**
- * Once a day, starts the workflows that object storage needs: for lifecycle rules, and to free the space of deleted objects. All workers ask. The id of a workflow
- * has the date, so only one of them can start it.
+ * Once a day, starts the workflows that object storage needs: for lifecycle rules, and to free the space of deleted objects. Every worker polls; the
+ * workflow id contains the date, so only one start succeeds.
  */
 export function startDailyOssWork({
   ossWork,

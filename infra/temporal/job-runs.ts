@@ -1,4 +1,4 @@
-/** The runs of jobs that only Temporal knows: those that have not ended, and those that it has ended before they could give their record to Shennong. */
+/** Finds the job runs that only Temporal knows: open runs, and runs that Temporal ended before they could report to Shennong. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
@@ -11,7 +11,7 @@ import { TERMINATION_REASON } from './paused-work.ts';
 import { inputOf, OPEN, quoted } from './running-workflows.ts';
 
 const REPORT_WORKFLOW_TYPE = 'fuxiReport';
-/** A job that waits asks every few seconds, and the input of a run never changes. */
+/** Size of the input cache. A waiting job polls every few seconds, and the input of a run never changes. */
 const INPUTS_KEPT_MAX = 1_000;
 /** `HISTORY_EVENT_FILTER_TYPE_CLOSE_EVENT` */
 const CLOSE_EVENT = 2;
@@ -48,7 +48,7 @@ export function createJobRuns(client: Client): JobRunsPort {
   };
 }
 
-/** The dates of the runs of a job that have started since then, however they have ended. @param withScheduled also those that a schedule has started */
+/** The dates of a job's runs that started since `sinceMs`, whatever their outcome. @param withScheduled include runs that a schedule started */
 export async function startedDates(
   client: Client,
   document: Fields,
@@ -69,7 +69,10 @@ export async function startedDates(
   return dates;
 }
 
-/** Temporal tells only how many runs wait in a schedule, as in a backfill from the Web UI. They are for the times after that of its last run. */
+/**
+ * Reconstructs the runs buffered in a schedule, as in a backfill from the Web UI. Temporal reports only their number; they are for the times after
+ * the last run.
+ */
 function bufferedRuns({ document, described }: JobSchedule, identity: RunIdentity): LedgerRun[] {
   const count = Number(described.raw.info?.bufferSize ?? 0);
   const last = described.info.recentActions.at(-1);
@@ -92,7 +95,7 @@ function identityOfRun({ searchAttributes, startTime, parentExecution, memo }: W
   return identityOf(document, { plannedMs: planned.getTime(), hasParent: parentExecution !== undefined, memo });
 }
 
-/** The runs of a job that an open workflow stands for. */
+/** The runs of the job `name` that an open report, job or backfill workflow represents. */
 function runsOf(run: WorkflowExecutionInfo, input: unknown, name: string): LedgerRun[] {
   const { type, workflowId, runId, startTime } = run;
   const atMs = startTime.getTime();

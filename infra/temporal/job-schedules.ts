@@ -13,19 +13,19 @@ export const JOB_WORKFLOW_TYPE = 'fuxiJob';
 const PREFIX = 'job-';
 const POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTHER', allow: 'ALLOW_ALL' } as const;
 
-/** The name of the job; undefined for any other schedule. */
+/** The name of the job that a schedule belongs to; undefined if it is not a job's schedule. */
 export const scheduledJob = ({ scheduleId, workflowType }: { scheduleId: string; workflowType: string }): string | undefined =>
   workflowType === JOB_WORKFLOW_TYPE && scheduleId.startsWith(PREFIX) ? scheduleId.slice(PREFIX.length) : undefined;
 
 export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): ScheduleHandle => client.schedule.getHandle(PREFIX + name);
 
-/** @param document valid, and with a schedule */
+/** The cron expression of a job document, which must be valid and have a schedule. */
 export const cronOf = ({ schedule, timezone = 'UTC' }: Fields): Cron => ({
   ...parseCron(scheduleSchema.parse(schedule).cron),
   timeZone: withCapitals(timezone as string),
 });
 
-/** Temporal knows Europe/Berlin, but not europe/berlin. */
+/** Normalises the case of a time zone: Temporal knows Europe/Berlin, but not europe/berlin. */
 function withCapitals(timeZone: string): string {
   const known = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
   return known.toLowerCase() === timeZone.toLowerCase() ? known : timeZone;
@@ -41,7 +41,7 @@ export function scheduleOptions(document: Fields, memo: Fields = {}): ScheduleOp
     action: {
       type: 'startWorkflow',
       workflowType: JOB_WORKFLOW_TYPE,
-      // Temporal adds the time.
+      // Temporal appends the scheduled time to this id.
       workflowId: name,
       taskQueue: FEITIAN_QUEUE,
       args: [document],
@@ -52,7 +52,7 @@ export function scheduleOptions(document: Fields, memo: Fields = {}): ScheduleOp
   };
 }
 
-/** Creates the schedule of a job, or changes it. One that is paused stays paused. */
+/** Creates or updates the schedule of a job. A paused schedule stays paused. */
 export async function applySchedule(client: Client, document: Fields, memo?: Fields): Promise<void> {
   const options = scheduleOptions(document, memo);
   await client.schedule.create(options).catch(async (error: Error) => {
@@ -81,14 +81,14 @@ async function describeSchedule(handle: ScheduleHandle, name: string): Promise<J
   }
 }
 
-/** Temporal remembers so many runs of a schedule. */
+/** Number of recent runs that Temporal keeps for a schedule. */
 const RECENT_MAX = 10;
 
-/** The latest of its times for which it has started a run. A run on request has a time between whole seconds, and does not count. */
+/** The latest scheduled time for which a run was started. Manually triggered runs are ignored; their times are not whole seconds. */
 export const lastRunMs = ({ described }: JobSchedule): number =>
   Math.max(0, ...described.info.recentActions.map(({ scheduledAt }) => scheduledAt.getTime()).filter((ms) => ms % 1_000 === 0));
 
-/** The times within this span at which no run has started, as far as Temporal remembers. */
+/** The scheduled times in this range at which no run started, as far as Temporal remembers. */
 export async function timesWithoutRun(client: Client, schedule: JobSchedule, fromMs: number, untilMs: number): Promise<number[]> {
   const { described } = schedule;
   const { recentActions, lastUpdatedAt, createdAt } = described.info;
@@ -106,7 +106,7 @@ export async function timesWithoutRun(client: Client, schedule: JobSchedule, fro
 
 export const hasSchedule = (client: Client, name: string): Promise<boolean> => findSchedule(client, name).then(Boolean, () => false);
 
-/** By name. Temporal's list can be a moment behind. */
+/** All job schedules, sorted by name. Temporal's list can lag slightly. */
 export async function jobSchedules(client: Pick<Client, 'schedule'>): Promise<JobSchedule[]> {
   const found: (JobSchedule | undefined)[] = [];
   for await (const { scheduleId } of client.schedule.list())
@@ -115,7 +115,7 @@ export async function jobSchedules(client: Pick<Client, 'schedule'>): Promise<Jo
   return found.filter(isOfJob).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The other schedules that start jobs. Each has its id as its name. */
+/** Schedules that start jobs but were created by other Temporal clients. Their name is their id. */
 export async function clientSchedules(client: Pick<Client, 'schedule'>): Promise<JobSchedule[]> {
   const found: (JobSchedule | undefined)[] = [];
   for await (const { scheduleId, action } of client.schedule.list())

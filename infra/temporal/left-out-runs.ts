@@ -1,6 +1,6 @@
 /**
- * The runs that a schedule has left out within the last day, and that nobody has made up for. When a schedule is changed, Temporal can't tell its earlier times any
- * more. So what was left out until then, or by the change itself, is kept in the memo of its action.
+ * Finds the runs that a schedule skipped within the last day and that were not backfilled. After a schedule is changed, Temporal no longer knows its
+ * earlier times. So the runs skipped until then, or by the change itself, are kept in the memo of its action.
  */
 import type { Client } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
@@ -13,18 +13,18 @@ import { scheduleFields } from './schedule-fields.ts';
 const DAY_MS = 86_400_000;
 /** A schedule starts a run within this time. */
 const START_MS_MAX = 10_000;
-/** Each run of the schedule gets a copy of the memo. */
+/** Most skipped runs to keep in the memo, which is copied into each run of the schedule. */
 const KEPT_MAX = 24;
 
 export interface LeftOutRun {
   date: string;
-  /** When it was left out. */
+  /** When the run was skipped. */
   atMs: number;
-  /** It will start when the run before it has ended. */
+  /** The run is only buffered, and will start when the previous run has ended. */
   waits?: true;
 }
 
-/** The oldest first. */
+/** The skipped runs of a schedule, oldest first. */
 export async function leftOutRuns(client: Client, schedule: JobSchedule): Promise<LeftOutRun[]> {
   const { document, described } = schedule;
   const sinceMs = Date.now() - DAY_MS;
@@ -47,12 +47,12 @@ export async function leftOutRuns(client: Client, schedule: JobSchedule): Promis
   return [...(await withoutRun(kept, true)), ...(await withoutRun(missed, false))];
 }
 
-/** Temporal keeps at most so many runs of a schedule waiting, and drops those that come later. */
+/** Temporal buffers at most this many runs of a schedule, and drops later ones. */
 export const BUFFER_MAX = 1_000;
 
 export const isBufferFull = ({ described }: JobSchedule): boolean => Number(described.raw.info?.bufferSize ?? 0) >= BUFFER_MAX;
 
-/** What it means to give a schedule this document. `kept` is for its memo. */
+/** Computes the effects of updating a schedule to this document. `kept` lists the skipped runs to store in its memo. */
 export async function planChange(client: Client, before: JobSchedule, document: Fields): Promise<ScheduleChange & { kept: LeftOutRun[] }> {
   const nowMs = Date.now();
   const [old, timetable] = [timetableOf(before.document), timetableOf(document)];
@@ -61,7 +61,8 @@ export async function planChange(client: Client, before: JobSchedule, document: 
   const started = change.leftOut.length > 0 ? await startedDates(client, document, { sinceMs: nowMs - DAY_MS, withScheduled: true }) : [];
   const periods = new Set(started.map((date) => timetable.periodOf(date)));
   const leftOut = change.leftOut.filter((date) => !periods.has(timetable.periodOf(date)));
-  // A backfill knows only the new times, and one of them that is still to come makes up for its period.
+  // Maps earlier skipped runs to the new times, the only ones that a backfill knows. A period whose new time is still ahead is dropped, because that
+  // run will cover it.
   const earlier = (await leftOutRuns(client, before)).flatMap(({ date, atMs, waits }) => {
     const day = date.slice(0, 10);
     const moved = waits ? undefined : timetable.dates(day, day).find((each) => timetable.periodOf(each) === timetable.periodOf(date));

@@ -1,12 +1,15 @@
 /**
- * The schedules and workflows that a restore has paused (backup/pause-work.ts). Temporal itself holds that state, so the Web UI shows and changes it too. The
- * reason of a pause tells them from those that a person has paused.
+ * The schedules and workflows that a restore has paused (backup/pause-work.ts). Temporal itself holds that state, so the Web UI shows and changes it
+ * too. The pause reason distinguishes them from those that a user has paused.
  */
 import { randomUUID } from 'node:crypto';
 import type { Client } from '@temporalio/client';
 import { OPEN } from './running-workflows.ts';
 
-/** A workflow gets this reason when a restore terminates it, or a person does after a restore. Such a job counts as cancelled, so nobody is told that it has failed. */
+/**
+ * Termination reason when a restore, or a user after a restore, terminates a workflow. Such a job counts as cancelled, so no failure notification is
+ * sent.
+ */
 export const TERMINATION_REASON = 'not resumed after a restore';
 export const PAUSE_REASON = 'paused by a restore, because the original cluster may still run it';
 
@@ -36,7 +39,7 @@ export async function pausedWork(client: Client): Promise<PausedWork> {
   return { schedules, workflows };
 }
 
-/** Temporal's lists can be a moment behind, so each entry is checked. */
+/** Temporal's lists can lag, so each entry is checked with `describe`. */
 async function pausedSchedules(client: Client): Promise<PausedSchedule[]> {
   const found: PausedSchedule[] = [];
   for await (const { scheduleId, state } of client.schedule.list()) {
@@ -69,7 +72,10 @@ async function pausedWorkflows(client: Client): Promise<PausedWorkflow[]> {
     .sort((a, b) => (a.workflowId < b.workflowId ? -1 : 1));
 }
 
-/** The times that fell into the pause are left out. Unlike `unpause`, an update is dated, so `feitian health` can tell what was left out on purpose. */
+/**
+ * Runs that fell into the pause are skipped. Unlike `unpause`, an update is timestamped, so `feitian health` can tell that they were skipped on
+ * purpose.
+ */
 export async function resumeSchedule({ workflowService, options: { namespace } }: Client, scheduleId: string): Promise<void> {
   // Not through a handle, which would decode and encode the arguments of other clients' workflows.
   const { schedule } = await workflowService.describeSchedule({ namespace, scheduleId });
@@ -83,13 +89,13 @@ export async function resumeWorkflow({ workflowService, options: { namespace } }
     await workflowService.unpauseWorkflowExecution({ namespace, workflowId, runId, requestId: randomUUID() });
 }
 
-/** A cancellation would have to resume the workflow, whose pending activities would then start. */
+/** Terminates instead of cancelling, because a cancellation would have to resume the workflow, whose pending activities would then start. */
 export async function terminateWorkflow(client: Client, workflow: PausedWorkflow): Promise<void> {
   for (const { workflowId, runId } of [workflow, ...workflow.children].toReversed())
     await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(unlessGone);
 }
 
-/** Compares names instead of classes, because commands load the client only when they need it. */
+/** Ignores not-found errors. Compares names instead of classes, because commands load the client only when they need it. */
 export function unlessGone(error: Error): undefined {
   if (error.name !== 'WorkflowNotFoundError' && error.name !== 'ScheduleNotFoundError') throw error;
 }

@@ -1,6 +1,6 @@
 /**
- * Finds out whether the workflows of this version can continue those that are running. A worker continues a workflow by running its code again over the
- * recorded history. If the code now takes another path, the workflow is stuck.
+ * Checks whether this version's workflow code can continue the running workflows, by replaying their histories. If the code takes another path than
+ * the history records, the workflow would get stuck.
  */
 import { type Client, type HistoryAndWorkflowId, WorkflowNotFoundError } from '@temporalio/client';
 import { DefaultLogger, Runtime, Worker } from '@temporalio/worker';

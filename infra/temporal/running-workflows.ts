@@ -1,12 +1,12 @@
 import type { Client } from '@temporalio/client';
 
-/** In queries: workflows that have not ended. Those that were paused in Temporal do not have the status `Running`. */
+/** Visibility query for open workflows. Testing for the status `Running` would miss paused ones. */
 export const OPEN = 'CloseTime IS NULL';
 
-/** Text in a query. */
+/** Quotes a string for a visibility query. */
 export const quoted = (text: string): string => `'${text.replace(/[\\']/g, '\\$&')}'`;
 
-/** The first argument of a run, which its first event has. Undefined if it is no JSON. */
+/** The first argument of a run, from its first history event. Undefined if it is not JSON. */
 export async function inputOf(
   { workflowService, options }: Client,
   { workflowId, runId }: { workflowId: string; runId: string },

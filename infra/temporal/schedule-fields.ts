@@ -1,4 +1,4 @@
-/** Reads the times of a schedule that a Temporal client has made, as far as a line of a crontab can say them. */
+/** Converts the times of a schedule that a Temporal client created to a cron expression, where one can express them. */
 import type { Client } from '@temporalio/client';
 import { tsToMs } from '@temporalio/common';
 import type { temporal } from '@temporalio/proto';
@@ -26,13 +26,13 @@ export async function readScheduleFields(
   }
 }
 
-/** @param timezone of the job, if it has one. The times are given only if they mean the same there */
+/** @param timezone the job's time zone, if any. The cron expression is returned only if it means the same times in that zone */
 export function scheduleFields(spec: Spec, timezone: string | undefined): ScheduleFields {
   const zone = spec.timezoneName ? { timezone: spec.timezoneName } : {};
   const [calendars, intervals] = [spec.structuredCalendar ?? [], spec.interval ?? []];
   if (calendars.length + intervals.length !== 1 || spec.excludeStructuredCalendar?.length) return zone;
   const cron = calendars[0] ? cronOfCalendar(calendars[0]) : cronOfInterval(intervals[0]!);
-  // Intervals know no time zone.
+  // Intervals have no time zone.
   const [ofTimes, ofJob] = [(calendars[0] && spec.timezoneName) || 'UTC', timezone ?? (spec.timezoneName || 'UTC')];
   const meansTheSame = ofTimes === ofJob || (cron?.endsWith(' * * * *') && areWholeHoursApart(ofTimes, ofJob));
   return cron && meansTheSame ? { ...zone, schedule: { cron } } : zone;
@@ -62,7 +62,7 @@ function cronOfCalendar(calendar: temporal.api.schedule.v1.IStructuredCalendarSp
     [dayOfWeek, 7],
   ];
   const fields = counted.map(([ranges, count]) => fieldOf(valuesOf(ranges), count));
-  // Temporal wants both days to match, and cron only one of them.
+  // Temporal requires both day of month and day of week to match; cron requires only one.
   const hasBothDays = fields[2] !== '*' && fields[4] !== '*';
   return valuesOf(second).length !== 1 || year?.length || hasBothDays || fields.includes('') ? undefined : fields.join(' ');
 }

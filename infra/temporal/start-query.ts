@@ -14,7 +14,7 @@ export async function startQuery(client: Client, workflowId: string, document: Q
   });
   return {
     async result(signal, seen) {
-      const cancel = (): void => void handle.cancel().catch(() => {}); // it has ended
+      const cancel = (): void => void handle.cancel().catch(() => {}); // the workflow has already ended
       signal.addEventListener('abort', cancel, { once: true });
       try {
         if (signal.aborted) cancel();

@@ -1,4 +1,4 @@
-/** Starts a remedy for each firing alert that has one. All workers do so, with the same id, so that each firing gets only one. */
+/** Starts the remedy workflow for each firing alert that has one. Every worker does so, with the same workflow id, so that each firing gets only one. */
 import { type Client, WorkflowExecutionAlreadyStartedError } from '@temporalio/client';
 import { systemClock } from '../../services/base/clock.ts';
 import { hasCode } from '../../services/base/errors.ts';

@@ -9,8 +9,8 @@ import type { MasterContract } from '../../services/pangu/master-contract.ts';
 import { PANGU_WORKFLOWS, REPAIR_ID } from '../../services/pangu/work-contract.ts';
 
 /**
- * Starts repair workflows for Pangu. Its masters have no access to Temporal, so they only report that many replicas are missing. All workers
- * check this, and start the workflow with the same id, so that only one runs. While no worker asks, the masters repair by themselves.
+ * Starts repair workflows for Pangu. Its masters have no access to Temporal, so they only report that many replicas are missing. All workers poll for
+ * this, and start the workflow with the same id, so that only one runs. While no worker polls, the masters repair by themselves.
  */
 const ASK_MS = 5_000;
 /** Minimum time between two repairs, so that one that could not copy everything is not started again at once. */
