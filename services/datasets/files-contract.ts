@@ -11,12 +11,12 @@ export interface FileFinder<Found extends FoundFile = FoundFile> {
   glob(pattern: string): Promise<Found[]>;
 }
 
-/** Directories that all nodes see, as activities use them. */
+/** The activities' interface to the directories that all nodes share. */
 export interface SharedStore extends FileFinder {
-  /** Makes the private directory of a job below a directory to which it copies. Idempotent. */
+  /** Creates a job's private staging directory below a copy destination. Idempotent. */
   beginCopies(directory: string, runId: string): Promise<void>;
   endCopies(directory: string, runId: string): Promise<void>;
 }
 
-/** Tells contents of a file outside Pangu apart: another version means that it was changed. The version of a file in Pangu is its id. */
+/** The version of a file outside Pangu, which changes when the file is modified. The version of a file in Pangu is its id. */
 export const versionOf = ({ size, modifiedAtMs }: FoundFile): string => `${size} ${modifiedAtMs}`;

@@ -16,23 +16,26 @@ export interface JobDocument {
   priority?: number;
   /** Such as `90s`, `30m`, `12h` or `7d`: the job fails if its tasks have not ended by then. @default no limit */
   timeout?: string;
-  /** When it runs, after `feitian job apply`. */
+  /** When the job runs, once it is installed with `feitian job apply`. */
   schedule?: JobSchedule;
-  /** Of its schedule, its date and `due`, such as `Europe/Berlin`. @default 'UTC' */
+  /** Time zone of `schedule`, `date` and `due`, such as `Europe/Berlin`. @default 'UTC' */
   timezone?: string;
-  /** For `{date}`, such as `2026-01-31` or `2026-01-31T02:15`. @default the time of its schedule, or else of its start */
+  /** The value of `{date}`, such as `2026-01-31` or `2026-01-31T02:15`. @default the scheduled time, or else the start time */
   date?: string;
-  /** Values for `{name}` in paths, commands and queries. Null: it must be set. */
+  /** Values for `{name}` in paths, commands and queries. Null marks a parameter that must be set at submission. */
   parameters?: Record<string, string | null>;
-  /** It starts when these jobs have succeeded for the same day, and these files are there. @default { timeout: '12h' } */
+  /** The job starts when these jobs have succeeded for the same day, and these files exist. @default { timeout: '12h' } */
   after?: { jobs?: string[]; files?: string[]; timeout?: string };
-  /** Its team is told if it is not done by then: a time of day such as `06:00`, or a time after its start such as `3h`. */
+  /** Deadline after which the job's team is notified: a time of day such as `06:00`, or a duration from the start such as `3h`. */
   due?: string;
   /** Tasks by name. A name is 1 to 64 letters, digits, `_` or `-`. */
   tasks: Record<string, JobTask>;
   /** @default [] */
   pipes?: JobPipe[];
-  /** A `.tgz` file in Pangu with files for all tasks without a `package`. Written by `feitian job submit`, which sends the programs beside the document. */
+  /**
+   * A `.tgz` file in Pangu with files for all tasks without a `package`. Written by `feitian job submit`, which uploads the programs next to the
+   * document.
+   */
   programs?: string;
   /** The run id of a failed run of this job, whose finished tasks are reused if their input is unchanged. Written by `feitian job retry`. */
   retryOf?: string;
@@ -41,11 +44,11 @@ export interface JobDocument {
 }
 
 export interface JobSchedule {
-  /** As in a crontab, such as `15 2 * * *`. */
+  /** A cron expression, such as `15 2 * * *`. */
   cron: string;
-  /** What a run does while the one before it has not ended. @default 'wait' */
+  /** Policy for a run that is due while the previous run is still going. @default 'wait' */
   overlap?: 'wait' | 'skip' | 'cancel' | 'allow';
-  /** How late a run may start that was missed. @default '7d' */
+  /** How late a missed run may still start. @default '7d' */
   catchUp?: string;
 }
 
@@ -53,15 +56,15 @@ export interface JobTask {
   run: JobProgram;
   /** A tar archive in Pangu, unpacked into the directory where the program runs. */
   package?: string;
-  /** A tar in Pangu with the root file system that the command runs in, such as `docker save` writes. Needs nodes with a fence. */
+  /** A tar in Pangu with the command's root file system, such as `docker save` writes. Needs nodes with a sandbox. */
   image?: string;
-  /** `false`: the command can't reach any network. Needs nodes with a fence. @default true */
+  /** `false`: the command can't reach any network. Needs nodes with a sandbox. @default true */
   network?: boolean;
   /** @default 'auto' */
   instances?: number | 'auto';
   /** Resources of each container. @default { cpu: 1, memoryMiB: 256, virtual: {} } */
   resources?: { cpu?: number; memoryMiB?: number; virtual?: Record<string, number> };
-  /** Only nodes with these labels. @default {} */
+  /** The task runs only on nodes with these labels. @default {} */
   labels?: Record<string, string>;
   /** Starts all instances at once, or none. @default false */
   gang?: boolean;
@@ -104,7 +107,7 @@ export type SortKey = {
   length?: number;
   /** Compares numbers such as `-12.50`, as `sort -n` does. @default false */
   numeric?: boolean;
-  /** @default that of the options */
+  /** @default the value of `descending` in the options */
   descending?: boolean;
 };
 
@@ -124,24 +127,24 @@ export interface JobFileSource {
   filePattern: string;
   /** What one record is. `csv`, `json` and `parquet` are for tasks with `sql`. @default 'lines' */
   format?: 'lines' | 'file' | 'csv' | 'json' | 'parquet' | { fixedBytes: number };
-  /** How `csv` or `json` files are read, where it should not be found out. */
+  /** How `csv` or `json` files are read. Overrides automatic detection. */
   table?: JobTableOptions;
   /** The file is split into parts of this length, which instances read in parallel. @default the length of the file's chunks */
   splitBytes?: number;
 }
 
 export interface JobTableOptions {
-  /** What separates the cells of `csv`. */
+  /** The field separator of `csv`. */
   delimiter?: string;
   /** Whether the first row of `csv` names the columns. */
   header?: boolean;
   /** Such as `windows-1252`. @default UTF-8 */
   encoding?: string;
-  /** Types of DuckDB by column, such as `text` or `decimal(18,2)`. */
+  /** DuckDB types by column, such as `text` or `decimal(18,2)`. */
   types?: Record<string, string>;
   /** How dates of `csv` are written, such as `%d.%m.%Y`. */
   dateFormat?: string;
-  /** How its numbers are written. */
+  /** The decimal separator of numbers in `csv`. */
   decimal?: '.' | ',';
   thousands?: '.' | ',' | "'" | ' ';
 }

@@ -4,7 +4,7 @@ import { resourceOf, wholeOf } from '../kuafu/resource-contract.ts';
 import { FUXI_MASTER_SERVICE, FuxiError } from './contract.ts';
 import { explanationSchema, forecastSchema, groupNameSchema, groupSettingsSchema, groupStateSchema } from './groups-contract.ts';
 
-/** What FuxiMaster answers, and the signals that it sends to TaskMasters. */
+/** FuxiMaster's RPC service, and the signals that it sends to TaskMasters. */
 const resourcesSchema = z.object({
   cpu: z.number().positive(),
   memoryMiB: z.number().positive(),
@@ -23,11 +23,11 @@ const grantSchema = z.object({
 export const exchangeSchema = z.object({
   taskWorkflowId: z.string(),
   taskRunId: z.string(),
-  /** The name of the TaskMaster, if that workflow is a job, which can have several. */
+  /** The name of the TaskMaster, if the workflow is a job, which can have several. */
   task: z.string().optional(),
   /** The names of the job's other TaskMasters. */
   siblings: z.array(z.string()).default([]),
-  /** TaskMasters of the job that have ended. What they held is free, first of all for this one. */
+  /** TaskMasters of the job that have ended. Their containers are released first, so that this one can get them. */
   ended: z.array(z.string()).default([]),
   /** Increases with each exchange of one TaskMaster. FuxiMaster ignores an older one that arrives late. */
   sequence: z.number().int(),
@@ -41,14 +41,14 @@ export const exchangeSchema = z.object({
   /** When the job was submitted. Among equal priorities, older jobs go first. */
   jobStartedAtMs: z.number().default(0),
   resources: resourcesSchema,
-  /** Nodes need these labels. */
+  /** Labels that the nodes must have. */
   labels: z.record(z.string(), z.string()).default({}),
-  /** It gets all containers that it wants at once, or none. */
+  /** Gang scheduling: the TaskMaster gets all its containers at once, or none. */
   gang: z.boolean().default(false),
   /** Containers wanted in total, including those held. 0 releases all of them. */
   want: z.number().int().nonnegative(),
   holding: z.array(containerSchema),
-  /** The TaskMaster takes a grant that this exchange causes from the reply. Otherwise it is sent as a signal. */
+  /** Whether a grant that this exchange causes is returned in the reply instead of being sent as a signal. */
   grantInReply: z.boolean().default(false),
   /** Nodes that this task must not use. */
   avoid: z.array(z.string()),
@@ -72,8 +72,8 @@ export interface ContainersLostSignal {
 }
 
 /**
- * Signal `giveBack`: others need these containers. They come back when their batch ends, or with `kill` at once. Their attempts then run again, which does not count
- * as a failure.
+ * Signal `giveBack`: these containers are preempted. They are released when their batch ends, or immediately with `kill`. Their attempts then run
+ * again, which does not count as a failure.
  */
 export interface GiveBackSignal {
   containers: string[];
@@ -81,7 +81,7 @@ export interface GiveBackSignal {
   kill: boolean;
 }
 
-/** The right to a group includes its parts. */
+/** The resource name for permissions on a quota group. A permission on a group includes its subgroups. */
 export const quotaResource = (quotaGroup: string, cluster: string): string =>
   resourceOf('fuxi', cluster, 'quota', ...quotaGroup.split('/'));
 
@@ -114,11 +114,11 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
             cpuUsed: z.number(),
             memoryMiBUsed: z.number(),
             containers: z.number().int(),
-            /** What services take of the node. */
+            /** Resources that services use on the node. */
             services: z.object({ cpu: z.number(), memoryMiB: z.number() }).optional(),
-            /** Why it gets no new containers at present. */
+            /** Why the node currently gets no new containers. */
             problem: z.string().optional(),
-            /** Quota groups. Absent if all jobs can use it. */
+            /** Quota groups for which the node is reserved. Absent if all jobs can use it. */
             reservedFor: z.array(z.string()).optional(),
           }),
         ),
@@ -128,7 +128,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
       }),
       access: { operation: 'read', on: wholeOf('fuxi') },
     }),
-    /** What the containers of each workflow take together, the most processors first. It is a job, or one of its tasks. */
+    /** The total resources held by each workflow (a job or one of its tasks), sorted by CPU, highest first. */
     holders: idempotentMethod({
       response: z.object({
         jobs: z.array(
@@ -155,7 +155,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
       response: z.object({ problems: z.array(z.object({ path: z.string(), message: z.string() })) }),
       access: { operation: 'admin', on: wholeOf('fuxi') },
     }),
-    /** A drained node gets no new work. `reason`: for people, or null to end it. */
+    /** Drains a node, so that it gets no new work. `reason` is shown to operators; null ends the drain. */
     drain: idempotentMethod({
       request: z.object({ node: z.string().min(1).max(100), reason: z.string().max(500).nullable() }),
       response: z.object({ changed: z.boolean() }),
@@ -188,7 +188,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
       response: z.object({ tasks: z.array(forecastSchema) }),
       access: { operation: 'read', on: wholeOf('fuxi') },
     }),
-    /** Chooses nodes for the instances of a service. They are in the books once the nodes report them. */
+    /** Chooses nodes for the instances of a service. Their resources count as allocated once the nodes report them. */
     placeServices: idempotentMethod({
       request: z.object({
         roles: z.array(
@@ -202,12 +202,12 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
         ),
         /** The present instances of the application, by node, and the resources that they take together. */
         present: z.record(z.string(), z.object({ counts: countsSchema, cpu: z.number(), memoryMiB: z.number() })),
-        /** By node. New instances go to the nodes with the fewest. */
+        /** Number of failed starts by node. New instances go to the nodes with the fewest. */
         failedStarts: countsSchema.optional(),
       }),
       response: z.object({
         nodes: z.record(z.string(), countsSchema),
-        /** How many instances have no room, by role. */
+        /** Number of instances that fit on no node, by role. */
         missing: countsSchema,
       }),
       access: { operation: 'read', on: wholeOf('fuxi') },

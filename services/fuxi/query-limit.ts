@@ -4,12 +4,12 @@ import { DEFAULT_GROUP } from './groups-contract.ts';
 import { storedGroups } from './settings-contract.ts';
 
 export interface QueryLimit {
-  /** The group that has it. */
+  /** The quota group that sets the limit. */
   group: string;
   bytes: number;
 }
 
-/** How much one SQL query of a quota group may read. A part of a group also has the limits of the whole. Undefined if there is none. */
+/** The strictest limit on the bytes that one SQL query may read, among a quota group and its ancestors. Undefined if there is none. */
 export async function queryLimit(nuwa: Pick<NuwaClient, 'list'>, asked: string): Promise<QueryLimit | undefined> {
   const { children } = await nuwa.list(storedGroups.path).catch((error) => {
     // No FuxiMaster has run yet.

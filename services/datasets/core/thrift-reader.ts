@@ -1,7 +1,4 @@
-/**
- * Finds places in a structure that is encoded in Thrift's compact protocol. What is not asked for is skipped, whatever it is, so the structure may have fields that
- * nobody here knows.
- */
+/** A minimal reader for Thrift's compact protocol. Values that the caller does not read are skipped, so unknown fields are allowed. */
 const TRUE = 1;
 const FALSE = 2;
 const BYTE = 3;
@@ -14,15 +11,16 @@ const LIST = 9;
 const SET = 10;
 const MAP = 11;
 const STRUCT = 12;
-/** More than any file needs. Damaged bytes can look like a structure of any depth. */
+/** Nesting limit, higher than any valid file needs. Corrupt bytes can look like a structure of any depth. */
 const DEPTH_MAX = 64;
 
+/** A byte range `[start, end)` in the encoded structure. */
 export interface Place {
   start: number;
   end: number;
 }
 
-/** All methods throw a RangeError if the bytes are no such structure. */
+/** All methods throw a RangeError if the bytes are malformed. */
 export class ThriftReader {
   readonly #bytes: Buffer;
   at: number;
@@ -32,7 +30,7 @@ export class ThriftReader {
     this.at = at;
   }
 
-  /** The fields of the structure that begins here, each with the place of its value. A value that the caller does not read is skipped. */
+  /** Iterates over the fields of the struct at the current offset. A value that the caller does not read is skipped. */
   *fields(): Generator<{ id: number; start: number; isTrue: boolean }> {
     for (let id = 0; ; ) {
       const head = this.#byte();
@@ -44,7 +42,7 @@ export class ThriftReader {
     }
   }
 
-  /** Above 2^53 it is not exact. */
+  /** Reads a zigzag varint. Values above 2^53 lose precision. */
   number(): number {
     const value = this.#size();
     return value % 2 === 0 ? value / 2 : -(value + 1) / 2;
@@ -57,7 +55,7 @@ export class ThriftReader {
     return this.#bytes.subarray(this.at - size, this.at);
   }
 
-  /** The places of a list's items. */
+  /** Reads a list, and returns the byte span of each item. */
   items(): Place[] {
     const { type, size } = this.#list();
     const places: Place[] = [];
@@ -94,7 +92,7 @@ export class ThriftReader {
     switch (type) {
       case TRUE:
       case FALSE:
-        break; // the value is in the head of the field
+        break; // a boolean's value is in the field header
       case BYTE:
         this.at += 1;
         break;

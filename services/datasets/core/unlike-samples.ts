@@ -1,37 +1,37 @@
 /**
- * How large tables are read is decided from samples, and a later value may not fit its column. The failure says which types the document should set. The job
- * then does that itself, and starts again.
+ * Column types of large tables are inferred from samples, so a later value may not fit its column. The failure message names the types that the
+ * document should set. The job parses that message, sets the types itself, and starts again.
  */
 
-/** `what`: the value and its place. `input`: `input`, or the name of a side input. */
+/** Builds the failure message. `what`: the value and its location. `input`: `input`, or the name of a side input. */
 export const unlikeSamples = (what: string, types: Readonly<Record<string, string>>, input: string): string =>
   `${what}, unlike the samples of the files. What helps is "table": ${JSON.stringify({ types })} beside the "format" of ${input}`;
 
 const ADVICE = /What helps is "table": (\{.*\}) beside the "format" of (.+)$/s;
 
-/** The types that such a failure asks for. @returns undefined for any other failure */
+/** Extracts the suggested types from such a message. @returns undefined for any other failure */
 function askedTypes(failure: string): { table: string; types: Record<string, string> } | undefined {
   const [, advice, table] = ADVICE.exec(failure) ?? [];
   return advice === undefined ? undefined : { table: table!, ...(JSON.parse(advice) as { types: Record<string, string> }) };
 }
 
-/** By table and column. */
+/** Type overrides that failures have suggested, by table and column. */
 export type AskedTypes = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** Adds the types that a failure asks for. @returns undefined if it asks for none that are new */
+/** Adds the types that a failure suggests to `known`. @returns undefined if none of them is new */
 export function withAskedTypes(known: AskedTypes, failure: string): AskedTypes | undefined {
   const { table = '', types = {} } = askedTypes(failure) ?? {};
   if (Object.entries(types).every(([column, type]) => known[table]?.[column] === type)) return undefined;
   return { ...known, [table]: { ...known[table], ...types } };
 }
 
-/** The same failure for a table that people know by another name. */
+/** Replaces the table name in such a message with the one that the user knows. */
 export const ofTable = (failure: string, table: string): string =>
   failure.replace(ADVICE, (_, advice: string) => `What helps is "table": ${advice} beside the "format" of ${table}`);
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** @returns the document with the types that a failure of `task`, or of a stage of it, asks for; undefined if no pipe can get them */
+/** Returns the document with the types that a failure of `task` or of its stages suggests, or undefined if no pipe matches. */
 export function withTypesOf(document: unknown, task: string, failure: string): unknown {
   const asked = askedTypes(failure);
   if (!asked) return undefined;

@@ -1,11 +1,11 @@
 /**
- * Tells by the smallest and the largest value of a row group that no row in it can pass a filter. Where that is not certain, it can: the values may be stored as
- * another type than the query compares, or a number may be too long for JavaScript.
+ * Uses the min/max statistics of a row group to rule out that any of its rows passes a filter. In doubt the group is kept: the stored type may differ
+ * from the compared one, or a number may be too large for JavaScript.
  */
 import type { ColumnChunk } from './parquet-footer.ts';
 import type { ValueType } from './parquet-schema.ts';
 
-/** A part of DuckDB's description of a plan. */
+/** A table filter from DuckDB's JSON plan. */
 export interface Filter {
   filter_type: string;
   comparison_type?: string;
@@ -34,7 +34,7 @@ export function canPass(filter: Filter, chunk: Pick<ColumnChunk, 'min' | 'max'>,
   const holds = (comparison: string, constant: Constant): boolean => {
     const value = constantValue(constant, values);
     if (value === undefined || low === undefined || high === undefined) return true;
-    // "Not a number" is no part of the range, and the largest of all for DuckDB.
+    // Statistics exclude NaN, which DuckDB orders above all other values.
     return (values.type === 'DOUBLE' && comparison.startsWith('COMPARE_GREATER')) || isPossible(comparison, value, low, high);
   };
   if (kind === 'IN_FILTER') return filter.values!.some((value) => holds('COMPARE_EQUAL', value));
@@ -60,7 +60,7 @@ function isPossible(comparison: string, value: Value, low: Value, high: Value): 
 
 const order = (a: Value, b: Value): number => (typeof a === 'number' ? a - (b as number) : Buffer.compare(a, b as Buffer));
 
-/** @returns undefined if it is none that can be compared */
+/** Decodes a min or max statistic. @returns undefined if it can't be compared */
 function storedValue(bytes: Buffer, { type, storedAs, factor }: ValueType): Value | undefined {
   if (type === 'VARCHAR') return bytes;
   const number = bytes.length === LENGTHS[storedAs] || storedAs === 'bytes' ? READ[storedAs](bytes) * factor : Number.NaN;
@@ -68,7 +68,7 @@ function storedValue(bytes: Buffer, { type, storedAs, factor }: ValueType): Valu
 }
 
 const LENGTHS = { int32: 4, int64: 8, double: 8, bytes: 0 };
-/** Beyond 2^53 a number is rounded. That does not matter, because it is compared only with numbers below. */
+/** Values beyond 2^53 are rounded. That is harmless, because they are only compared with safe integers. */
 const READ: Readonly<Record<ValueType['storedAs'], (bytes: Buffer) => number>> = {
   int32: (bytes) => bytes.readInt32LE(),
   int64: (bytes) => Number(bytes.readBigInt64LE()),
@@ -76,7 +76,7 @@ const READ: Readonly<Record<ValueType['storedAs'], (bytes: Buffer) => number>> =
   bytes: (bytes) => Number(BigInt.asIntN(8 * bytes.length, BigInt(`0x0${bytes.toString('hex')}`))),
 };
 
-/** @returns undefined if it can't be compared with the stored values */
+/** Converts a filter's constant. @returns undefined if it can't be compared with the stored values */
 function constantValue({ type: { id, type_info: info }, is_null: isNull, value }: Constant, values: ValueType): Value | undefined {
   const type = WHOLE_NUMBERS.has(id) ? 'BIGINT' : id;
   if (isNull || type !== values.type || (type === 'DECIMAL' && info?.scale !== values.scale)) return undefined;
@@ -85,7 +85,7 @@ function constantValue({ type: { id, type_info: info }, is_null: isNull, value }
   return (type === 'DOUBLE' ? Number.isFinite(number) : Number.isSafeInteger(number)) ? (number as number) : undefined;
 }
 
-/** The two halves of a number with 128 bits. */
+/** DuckDB serializes a 128-bit integer as its two halves. */
 const isLong = (value: unknown): value is { upper: number; lower: number } => typeof value === 'object' && value !== null;
 
 const WHOLE_NUMBERS = new Set(['TINYINT', 'SMALLINT', 'INTEGER', 'BIGINT']);

@@ -1,12 +1,12 @@
 /**
- * A task with SQL over much input runs as the stages of its query, such as `total.s1`, `total.s2` and `total`. That is decided when the job is planned. The last stage
- * keeps the name of the task, and writes its output.
+ * An SQL task with a large input runs as the stages of its query, such as `total.s1`, `total.s2` and `total`. This is decided when the job is
+ * planned. The last stage keeps the name of the task, and writes its output.
  */
 import type { QueryPlan } from '../query-contract.ts';
 import type { Job, OneDestination, Task } from './document.ts';
 import { stagesRead } from './query-tasks.ts';
 
-/** The same plan, whose stages have the names of their tasks. */
+/** Returns a copy of the plan in which each stage has the name of its task. */
 export function namedAfter(task: string, plan: QueryPlan): QueryPlan {
   const nameOf = (stage: string): string => (stage === plan.stages.at(-1)!.name ? task : `${task}.${stage}`);
   const stages = plan.stages.map((stage) => {
@@ -19,7 +19,7 @@ export function namedAfter(task: string, plan: QueryPlan): QueryPlan {
   return { ...plan, stages };
 }
 
-/** @param plan with the names of tasks. @param path of the plan in Pangu */
+/** Creates one task per stage. The plan's stages already have their task names; `path` is the plan's path in Pangu. */
 export function tasksOfStages({ stages, partitions }: QueryPlan, path: string, task: Task): Task[] {
   const { labels, resources, maxAttempts, backup } = task;
   return stages.map((stage): Task => {
@@ -45,7 +45,7 @@ export function tasksOfStages({ stages, partitions }: QueryPlan, path: string, t
   });
 }
 
-/** @param stages by the task that they replace */
+/** Returns the job with tasks replaced by their stages. `stages` is keyed by the name of the replaced task. */
 export function withStages(job: Job, stages: Readonly<Record<string, Task[]>> = {}): Job {
   const tasks = job.order.flatMap((name) => (Object.hasOwn(stages, name) ? stages[name]! : [job.tasks[name]!]));
   return { ...job, tasks: Object.fromEntries(tasks.map((task) => [task.name, task])), order: tasks.map(({ name }) => name) };

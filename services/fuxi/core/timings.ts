@@ -24,7 +24,7 @@ export function recordTiming(timings: Timings, bytes: number, ms: number): void 
 /** Expected duration in milliseconds of an attempt over `bytes`. */
 export const expectedMs = (timings: Timings, bytes: number): number => estimateOf(timings)(bytes);
 
-/** Expected durations of many attempts. */
+/** Returns a function that gives the expected duration by input bytes, so that the medians are computed only once. */
 export function estimateOf({ finished }: Timings): (bytes: number) => number {
   if (finished.length === 0) return (bytes) => PRIOR_MS + bytes * PRIOR_MS_PER_BYTE;
   const medianMs = median(finished.map((sample) => sample.ms));

@@ -2,9 +2,9 @@ import type { JobProgress } from '../contract.ts';
 import { type Job, publishedOutput } from './document.ts';
 
 /**
- * What a run has used. Processors and memory count as its tasks have reserved them, for as long as their attempts ran.
- * @param takenOver tasks that a failed run has finished, and paid for
- * @param busyMs counts for tasks that have not finished
+ * Computes the resource usage of a run. CPU and memory count as reserved by each task, for as long as its attempts ran.
+ * @param takenOver tasks that a failed run has finished, and was charged for
+ * @param busyMs the busy container time of a task, used if the task has not finished
  */
 export function usageOf(job: Job, { tasks, phase }: JobProgress, takenOver: readonly string[], busyMs: (task: string) => number) {
   const usage = { cpuSeconds: 0, memoryGiBSeconds: 0, bytesRead: 0, bytesStored: 0 };

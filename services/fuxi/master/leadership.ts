@@ -1,10 +1,10 @@
 /**
- * Several FuxiMasters can run; one leads. The others ask it twice a second whether it is still there, and take over when it is not. With Nuwa's own election, a
- * leader that was killed would keep its place until its session ends, which takes 5 s. No containers are granted in that time.
+ * Leader election among FuxiMasters. Standbys health-check the leader twice a second, and take over when it does not answer. With Nuwa's own
+ * election, a killed leader would stay leader until its session expires, which takes 5 s without any grants.
  *
- * The node `/fuxi/epoch` in Nuwa names the leader. Its version is the epoch: it grows with each leader, and only one of several candidates can set it. Each container
- * id and each grant has the epoch, and TaskMasters refuse a grant of an earlier one. So a leader that was suspended, and does not know yet that there is another,
- * can do no harm.
+ * The node `/fuxi/epoch` in Nuwa names the leader. Its version is the epoch: it increases with each leader, and only one of several candidates can
+ * set it. The epoch is a fencing token: each container id and each grant carries it, and TaskMasters reject grants of an earlier epoch. So a
+ * suspended leader that has not noticed its replacement can do no harm.
  */
 
 import type { Clock } from '../../base/clock.ts';
@@ -20,7 +20,10 @@ import { FUXI_MASTER_SERVICE } from '../contract.ts';
 const EPOCH_PATH = '/fuxi/epoch';
 const ASK_INTERVAL_MS = 500;
 const ANSWER_MS_MAX = 1_000;
-/** A leader that answers but is not registered in Nuwa for so many questions can't be found by others. It registers some milliseconds after its election. */
+/**
+ * Health checks after which a live leader that is not registered in Nuwa is replaced, because clients can't find it. A leader normally registers
+ * within milliseconds of its election.
+ */
 const UNREGISTERED_MAX = 10;
 
 export interface CandidateOptions {
@@ -31,7 +34,7 @@ export interface CandidateOptions {
   clock: Clock;
   log: Logger;
   signal: AbortSignal;
-  /** Called once if another one leads. */
+  /** Called once if another FuxiMaster is the leader. */
   onStandby(leader: string): void;
 }
 

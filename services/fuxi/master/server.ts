@@ -62,7 +62,7 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
     });
     return {
       implementations: [implementation],
-      registration: 'own', // for as long as it leads
+      registration: 'own', // registered only while it is the leader
       async begin({ address }) {
         const ending = new AbortController();
         const { signal } = ending;
@@ -94,7 +94,7 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
 
 type Ports = FuxiMasterPorts & { log: Logger };
 
-/** The time in which this process leads. */
+/** One period in which this process is the leader. */
 interface Term {
   master: FuxiMaster;
   end(): Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * The readers of a range shuffle must all use the same ranges of keys, or records would be lost or read twice. That also holds after some of their input was
- * made again with other records. So the ranges are chosen once for a job: each reader that finds none proposes some, and the first proposal is published.
+ * The readers of a range shuffle must all use the same key ranges, or records would be lost or read twice, even if some of their input was reproduced
+ * with different records. So the ranges are chosen once per job: each reader that finds none proposes some, and the first proposal is published.
  */
 import { hasCode } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
@@ -16,7 +16,7 @@ export async function agreeOnRanges(pangu: PanguClient, directory: string, propo
     const id = newId();
     const proposal = `${directory}/${id}`;
     await pangu.writeFile(proposal, JSON.stringify(bounds), { parents: false });
-    // A directory appears together with its file, unless it is there already. A file of its own would be visible before it is complete.
+    // Publishing a directory is atomic and fails if it exists. A plain file would be visible before it is complete.
     await pangu.publish(id, [{ directory: chosen, files: [{ from: proposal, name: 'bounds.json' }] }]);
   } catch (error) {
     if (!hasCode(error, 'EEXIST')) throw storageFailure(error, `write ${directory}`);

@@ -1,8 +1,8 @@
 /**
- * What one attempt prints, on disk, and its last bytes for failure messages. Most attempts print nothing, so the file is created
- * with the first byte. Writes are synchronous, because the last output before a crash is the most useful.
+ * The log file of one attempt, and its last bytes for failure messages. Most attempts print nothing, so the file is created with the first byte.
+ * Writes are synchronous, because the last output before a crash is the most useful.
  *
- * Of a long log, the beginning and the end are kept, because the reason of a failure is usually at the end:
+ * A long log keeps its beginning and its end, because the cause of a failure is usually at the end:
  *
  *     3.1.log             the first LOG_BEGINNING_BYTES
  *     3.1.log.end/<n>     the rest, in parts of LOG_PART_BYTES, each named by the offset of its first byte; the last two are kept
@@ -14,7 +14,7 @@ import { STDERR_TAIL_BYTES } from './failures.ts';
 export const LOG_BEGINNING_BYTES = 8 * 1024 * 1024;
 export const LOG_PART_BYTES = 4 * 1024 * 1024;
 
-/** No program starts and prints in a shorter time. To look takes longer than to write. */
+/** Minimum interval between polls for child output. No child starts and prints faster, and a poll costs more than a write. */
 const LOOK_MS = 1;
 
 export const endPartsDirectory = (logFile: string): string => `${logFile}.end`;
@@ -31,7 +31,7 @@ export class AttemptLog {
   readonly #takeOthers: () => Iterable<Uint8Array>;
   #lookedAtMs = 0;
 
-  /** `takeOthers`: what others have printed for this log since the last call. It comes before what is written next. */
+  /** `takeOthers` returns what other processes have printed for this log since the last call. That goes before the next write. */
   constructor(path: string, takeOthers: () => Iterable<Uint8Array> = () => []) {
     this.#path = path;
     this.#takeOthers = takeOthers;

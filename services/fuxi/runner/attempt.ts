@@ -1,6 +1,6 @@
 /**
- * Runs one attempt: finds the program, opens the input and the output, runs the program, and completes the output or removes
- * it. This is the only place that combines the three kinds of input, four kinds of programs and four kinds of output.
+ * Runs one attempt: finds the program, opens the input and the output, runs the program, and completes the output or removes it. Only this file
+ * combines the three kinds of input, four kinds of programs and four kinds of output.
  */
 
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
@@ -27,7 +27,7 @@ import { storeSideInputs } from './side-inputs.ts';
  * MiB), for arrays that double when they grow, and for the program.
  */
 const SORT_SHARE = 0.25;
-/** An operator has no program beside it. */
+/** Built-in operators get a larger share, because no user program needs memory. */
 const OPERATOR_SHARE = 0.5;
 
 export async function runAttempt(
@@ -37,7 +37,7 @@ export async function runAttempt(
   log: AttemptLog,
 ): Promise<Omit<AttemptCounts, 'ms'>> {
   const { program } = order;
-  // It reads and writes by itself, since its rows are no records.
+  // A query stage does its own I/O, because it exchanges table rows instead of records.
   if ('operator' in program && program.operator === 'query')
     return (await import('../sql/run-stage.ts')).runStage(program, order, services, counts, log);
   const prepared = await prepare(program, order, services, log);
@@ -57,7 +57,7 @@ type OtherProgram = Exclude<Program, QueryProgram>;
 
 async function prepare(program: OtherProgram, order: AttemptOrder, services: RunnerServices, log: AttemptLog): Promise<PreparedProgram> {
   if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program.sql, order, services);
-  // First, as a module can read them while it is loaded.
+  // Side inputs come first, because a module may read them while it is being imported.
   if (order.sideInputs) await storeSideInputs(order.sideInputs, services);
   if ('module' in program) return prepareModule(program.module, order, services);
   if ('operator' in program) return prepareOperator(program, order, services);

@@ -12,7 +12,7 @@ import { assertNoLateEmit, revokeEmit } from './emit.ts';
 import { longestTimerMs, pendingWork } from './module-work.ts';
 
 const WAIT_MS_MAX = 60_000;
-/** A timeout that a module leaves behind after `Promise.race` is awaited too, as Node itself would do. */
+/** Cap on the extra wait for pending timers. A timeout left over from `Promise.race` is awaited too, as Node itself would do. */
 const TIMER_MS_MAX = 15 * 60_000;
 /** Each check runs a full garbage collection, so the pauses double. */
 const PAUSE_MS_MIN = 20;
@@ -20,7 +20,7 @@ const PAUSE_MS_MAX = 1_000;
 
 let collectGarbage: (() => void) | undefined;
 
-/** Call it when the module's last function has returned. Errors: ProgramFailed, and those of `assertNoLateEmit`. */
+/** Call when the module's last function has returned. Errors: ProgramFailed, and those of `assertNoLateEmit`. */
 export async function awaitLateEmits(waitMsMax = WAIT_MS_MAX): Promise<void> {
   const lease = revokeEmit();
   const waitMs = waitMsMax + Math.min(longestTimerMs(), TIMER_MS_MAX);

@@ -59,7 +59,7 @@ export async function* bytesOf(pieces: AsyncIterable<Piece>, counts: InputCounts
   }
 }
 
-/** A line for each record of a partition. See key-value-line.ts for `isVerbatim`. */
+/** Encodes each record of a partition as a line. See key-value-line.ts for `isVerbatim`. */
 export function* groupsForCommand(cursor: Cursor, counts: InputCounts, isVerbatim: boolean): Generator<Uint8Array> {
   const groups = new Groups(cursor);
   const refuse = (): never => {

@@ -1,4 +1,4 @@
-/** The process of a command, and the ordinary way to start it. */
+/** Spawns the process of a command directly, without a sandbox. */
 import { type SpawnOptions, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 
@@ -6,7 +6,7 @@ export interface CommandStart {
   command: readonly string[];
   directory: string;
   env: Record<string, string>;
-  /** Otherwise its standard input is empty. */
+  /** If false, the command's stdin is empty. */
   hasInput: boolean;
 }
 
@@ -17,7 +17,7 @@ export interface Exit {
 
 export interface CommandProcess {
   readonly pid: number | undefined;
-  /** Is closed when the command has exited. */
+  /** Closed when the command has exited. */
   readonly stdin: Writable | null;
   readonly stdout: Readable;
   readonly stderr: Readable;

@@ -17,9 +17,9 @@ export interface RecoverOptions {
   signal: AbortSignal;
 }
 
-/** TaskMasters with a running worker answer within tens of milliseconds. If some answer and others don't, these must not delay the others for long. */
+/** TaskMasters with a running worker answer within tens of milliseconds. Those that stay silent must not delay the rest for long. */
 export const RECOVERY_MS_MAX = 3_000;
-/** If none answers, the worker has just started too, as after a restart of the machine. What the TaskMasters hold would be given out twice. */
+/** The wait if none answers: the worker is then starting too, as after a reboot, and their containers would be granted twice. */
 const WORKER_START_MS_MAX = 20_000;
 
 /**

@@ -9,7 +9,7 @@ export interface WatchSettingsOptions {
   signal: AbortSignal;
 }
 
-/** Follows what operators have set. Resolves when `take` has got the present settings, and continues until `signal` aborts. */
+/** Watches operator settings in Nuwa. Resolves once `take` has received the current settings, and continues until `signal` aborts. */
 export async function watchSettings<T>(
   stored: Stored<T>,
   take: (settings: [string, T][]) => void,

@@ -2,7 +2,7 @@ import { hasCode } from '../../../base/errors.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
 import { storedDrains } from '../../settings-contract.ts';
 
-/** Stores in Nuwa that a node gets no new work, or with the reason `null` that it gets some again. `changed` is false if it was not drained. */
+/** Stores in Nuwa that a node is drained, or removes that if `reason` is null. `changed` is false if there was nothing to remove. */
 export function createDrain(nuwa: NuwaClient) {
   return async ({ node, reason }: { node: string; reason: string | null }): Promise<{ changed: boolean }> => {
     const path = storedDrains.nodeOf(node);

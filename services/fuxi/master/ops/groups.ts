@@ -3,14 +3,14 @@ import { deficitOf } from '../../core/pool/lines.ts';
 import type { GroupState } from '../../groups-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** The quota groups, with what they use and want. Groups come before their parts. */
+/** Lists the quota groups with their usage and demand. Each group comes before its subgroups. */
 export function createGroups(master: FuxiMaster) {
   return async (): Promise<{ groups: GroupState[] }> => ({ groups: groupStates(master) });
 }
 
 export function groupStates({ pool, nowMs }: Pick<FuxiMaster, 'pool' | 'nowMs'>): GroupState[] {
   const states = new Map<string, GroupState>();
-  // The ends of the tree, `<name>/`, are where requests wait.
+  // Skip the implicit leaf groups `<name>/`, in which requests wait.
   for (const { name, settings, share, used } of pool.groups.groups)
     if (!name.endsWith('/')) states.set(name, { name, settings, used: amountsOf(used), share, containers: 0, waiting: 0 });
   for (const requester of pool.requesters.values())

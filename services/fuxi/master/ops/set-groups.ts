@@ -33,7 +33,7 @@ export function createSetGroups(nuwa: NuwaClient) {
         await nuwa.transact(operations);
         return { problems };
       } catch (error) {
-        // Somebody else has changed the same groups.
+        // A concurrent call has changed the same groups: retry.
         if (tries === TRIES || !(hasCode(error, 'NodeExists') || hasCode(error, 'NoNode'))) throw error;
       }
     }
