@@ -28,9 +28,9 @@ export const start: StartRole = (config) => startNuwa(config);
 
 /** Waiting polls are ended first, so the remaining calls are short. */
 const CLOSE_GRACE_MS = 2_000;
-/** Each watcher has a waiting call, and there are many. They must never cause calls from peers to be refused. */
+/** Every watcher has a pending long poll, and there are many. The limits are high so that they never cause calls from peers to be refused. */
 const LIMITS = { callsPerConnectionMax: 16_384, callsMax: 131_072 };
-/** Name of a server in a group of its own. */
+/** Default name of a server that runs without peers. */
 const ALONE_ID = 'nuwa-1';
 
 export interface NuwaOptions {
@@ -44,6 +44,7 @@ export interface NuwaOptions {
   open?: typeof openStorage;
 }
 
+/** Starts a Nuwa server: opens its files, serves clients and peers, joins its group, and opens the ZooKeeper port if configured. */
 export async function startNuwa(
   config: Pick<RoleConfig, 'cluster' | 'dataDir' | 'listen' | 'nuwaServer' | 'guard' | 'identity'>,
   options: NuwaOptions = {},

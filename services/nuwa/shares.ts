@@ -1,19 +1,17 @@
 /**
- * Limits how much time a server spends on clients. A server does everything on one event loop: messages from peers, ticks and disk syncs have to
- * wait while requests are read and answers are written. Forty clients that each send four thousand small requests at once, which is allowed,
- * would keep it busy for more than a second, and a leader that is silent for so long is replaced.
+ * Fair time slicing of client work. A server does everything on one event loop: messages from peers, ticks and disk syncs have to wait while requests
+ * are read and answers are written. Forty clients that each send four thousand small requests at once, which is allowed, would keep it busy for more
+ * than a second, and a leader that is silent for so long is replaced.
  *
- * So clients get a limited share of each turn of the event loop. Work within this share, which is almost everything, is done at once. When the
- * share is used up, further workers wait in a queue, and each gets a short slice in the next turns, in order. Between turns the loop handles
- * peers and the clock. So a client that requests much delays itself, and a client that requests little waits for at most one slice of each of the
- * others.
+ * So clients get a limited share of each turn of the event loop. Work within this share, which is almost everything, is done at once. When the share
+ * is used up, further workers wait in a queue, and each gets a short slice in the next turns, in order. Between turns the loop handles peers and the
+ * clock. So a heavy client delays itself, and a light one waits for at most one slice of each of the others.
  *
- * Invariants:
- *   1. a worker is in the queue at most once, and a turn is scheduled as long as the queue is not empty.
- *   2. nobody works beyond the share of a turn, except for the single step that each worker always gets.
+ * Invariants: 1. a worker is in the queue at most once, and a turn is scheduled as long as the queue is not empty; 2. no worker runs beyond the share
+ * of a turn, except for the single step that each always gets.
  */
 export interface Worker {
-  /** Works until that time, but at least one step. @returns whether there is more to do */
+  /** Works until `untilMs`, but at least one step. @returns whether there is more to do */
   work(untilMs: number): boolean;
 }
 
@@ -59,7 +57,7 @@ export class Shares {
     return this.#row.has(worker);
   }
 
-  /** Lets the worker work now, or queues it. */
+  /** Runs the worker now, or queues it. */
   want(worker: Worker): void {
     if (this.#row.has(worker)) return;
     this.#planTurn();

@@ -17,7 +17,7 @@ export interface NuwaContext {
   readonly group: Group;
   readonly watchers: Watchers;
   readonly clock: Clock;
-  /** Set while or after this server bootstraps a new group. */
+  /** Bootstraps a new group; reports which servers it still waits for. */
   readonly founder?: Pick<Founder, 'waitsFor'>;
   readonly answers: Answers;
   /** State of the ZooKeeper port; undefined if it is not enabled. */

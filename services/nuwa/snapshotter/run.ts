@@ -9,16 +9,16 @@ import type { SnapshotMark } from '../core/raft/types.ts';
 import type { SnapshotName } from '../log/files.ts';
 
 /**
- * Snapshots are made by a separate process from the newest snapshot and the log: it loads the snapshot, applies the log like a starting server,
- * and writes the resulting tree. The server only has to close the segments that are read.
+ * Snapshots are made by a separate process from the newest snapshot and the log: it loads the snapshot, applies the log like a starting server, and
+ * writes the resulting tree. The server only has to close the segments that are read.
  *
- * The usual methods write the server's own tree, which changes with every entry. So the server would have to stop while writing (half a second
- * for a million nodes), keep two versions of everything that changes, which makes all changes and reads slower, or fork, which Node cannot do.
- * But the same code with the same entries produces the same tree, so the server's own is not needed.
+ * The usual methods write the server's own tree, which changes with every entry. So the server would have to stop while writing (half a second for a
+ * million nodes), keep two versions of everything that changes, which makes all changes and reads slower, or fork, which Node cannot do. But the same
+ * code with the same entries produces the same tree, so the server's own is not needed.
  *
- * This temporarily takes the memory of a second tree, and CPU time at a low priority: three seconds for a million nodes, or ten and more on
- * a busy machine, while the log grows. It also has an advantage: each snapshot is made from the previous one, so any damage that would make a
- * restart fail is found now, while the server still has the tree in memory.
+ * This temporarily takes the memory of a second tree, and CPU time at a low priority: three seconds for a million nodes, or ten and more on a busy
+ * host, while the log grows. It also has an advantage: each snapshot is made from the previous one, so any damage that would make a restart fail is
+ * found now, while the server still has the tree in memory.
  */
 export interface SnapshotOrder {
   dir: string;
@@ -32,7 +32,7 @@ export interface SnapshotOrder {
 
 export type SnapshotterMessage = { kind: 'made'; mark: SnapshotMark } | { kind: 'failed'; problem: string };
 
-/** Everything else on the machine comes first, but a busy machine must not stop snapshots, because the log grows meanwhile. */
+/** Nice value. Other processes on the host come first, but a busy host must not starve snapshots, because the log grows meanwhile. */
 const PRIORITY = 5;
 const LAST_WORDS_MAX = 2_000;
 

@@ -6,7 +6,7 @@ import { ERRORS, errorOf, MODES, OPS, readAcl, writeStat } from './protocol.ts';
 import { systemProblem } from './system-nodes.ts';
 import { Malformed, type Reader, type Writer } from './wire.ts';
 
-/** Requests that change the tree: the decoded operation, and how to write the reply. */
+/** A ZooKeeper request that changes the tree: the decoded operation, and how to write the reply. */
 export interface ChangeRequest {
   /** Absent if `error` is already the answer. */
   operation?: Change | Check;
@@ -40,7 +40,10 @@ export function readChange(op: number, reader: Reader, identities: readonly stri
   return error === undefined ? request : { error, write: request!.write };
 }
 
-/** Requests that are refused before they reach the tree. A check reveals something about a node, so it needs the same protection as a read. */
+/**
+ * The error code for a request that is refused before it reaches the tree. A check reveals something about a node, so it needs the same protection as
+ * a read.
+ */
 function problemOf(operation: Change | Check): number | undefined {
   if (isFeitians(operation.path)) return ERRORS.noAuth;
   return operation.kind === 'check' ? undefined : systemProblem(operation);
@@ -86,7 +89,7 @@ function readCreate(op: number, reader: Reader, identities: readonly string[]): 
 /** Replaces the scheme `auth`, which stands for all identities of the connection. */
 function expandAuth(acl: Acl, identities: readonly string[]): Acl {
   if (!acl.some(({ scheme }) => scheme === 'auth')) return acl;
-  // Except `world`, which includes everybody. Without any identity the ACL becomes empty, and is refused.
+  // `world` is left out, because it includes everybody. Without any other identity the ACL becomes empty, and is refused.
   const shown = identities.filter((identity) => !identity.startsWith('world:'));
   if (shown.length === 0) return [];
   return acl.flatMap((entry) => {

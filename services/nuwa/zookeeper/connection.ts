@@ -97,7 +97,7 @@ export class Connection implements Notified, Worker {
     if (this.#state === 'open' && !this.#outbox.event(packet)) this.close('the client does not read its replies');
   }
 
-  /** Called regularly to check time limits. */
+  /** Called periodically. Closes the connection if a time limit has passed, or its session has expired or moved. */
   look(nowMs: number): void {
     const { unreadMsMax } = this.#door.flow.bounds;
     const { stalledAtMs } = this.#outbox;
@@ -136,11 +136,11 @@ export class Connection implements Notified, Worker {
     if (this.#session !== '') this.#door.group.touch(this.#session);
     const { shares } = this.#door;
     shares.want(this);
-    // The worker is queued. Further requests wait at the client.
+    // The connection is queued for a time slice, so apply backpressure to the client.
     if (shares.has(this)) this.#intake.maybeWait();
   }
 
-  /** Writes answers that are ready, which makes room, and then processes new requests. Repeats this while requests are answered at once. */
+  /** Writes the answers that are ready, which frees capacity, and then processes new requests. Repeats this while requests are answered at once. */
   work(untilMs: number): boolean {
     let steps = 0;
     const goOn = (): boolean => steps++ === 0 || performance.now() < untilMs;

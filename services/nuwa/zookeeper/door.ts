@@ -7,7 +7,7 @@ import { DoorFlow, type FlowBounds } from './flow.ts';
 import { Latency } from './latency.ts';
 import { DoorWatches, type WatchBounds } from './watches.ts';
 
-/** Shared by all ZooKeeper connections of a server. */
+/** State shared by all ZooKeeper connections of a server. */
 export interface DoorShared {
   readonly group: NuwaGroup;
   readonly log: Logger;

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import type { DoorShared } from './door.ts';
 
-/** ZooKeeper's four-letter commands for administrators: the client sends a word instead of a connect request, and gets a text. */
+/** Answers one of ZooKeeper's four-letter words, an admin command that a client sends instead of a connect request. Undefined for an unknown word. */
 export function answerOf(word: string, door: DoorShared): string | undefined {
   switch (word) {
     case 'ruok':
@@ -23,7 +23,7 @@ export function answerOf(word: string, door: DoorShared): string | undefined {
   }
 }
 
-/** The protocol version. Clients look at its first two numbers. */
+/** The reported ZooKeeper version. Clients check its first two numbers. */
 const VERSION = '3.8.0-feitian';
 
 function version(): string {

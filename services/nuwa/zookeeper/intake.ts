@@ -80,7 +80,7 @@ export class Intake implements Waiting {
     if (this.waits) this.maybeReadOn();
   }
 
-  /** Call this after the connection was served. */
+  /** Pauses or resumes reading. Call this after the connection's time slice. */
   goOnOrWait(): void {
     if (this.waits) this.answered();
     else this.maybeWait();

@@ -8,7 +8,7 @@ import { type Door, type DoorOptions, parseListen, startZookeeperDoor } from './
 export interface KeptDoor {
   /** The address, once it is listening. */
   readonly address: string | undefined;
-  /** Why it is not listening, for people. */
+  /** Why the port is not open, as a message. */
   readonly problem: string | undefined;
   close(): Promise<void>;
 }

@@ -35,7 +35,7 @@ export class Outbox {
     });
   }
 
-  /** Since when the client has had too many unread bytes, so that it gets no answers. */
+  /** Since when answers are withheld, because the client has too many unread bytes. */
   get stalledAtMs(): number | undefined {
     return this.#stalledAtMs;
   }

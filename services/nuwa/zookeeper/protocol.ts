@@ -138,7 +138,10 @@ export function sessionOf(hex: string): string {
   return PREFIX + hex;
 }
 
-/** The number of a session. For a ZooKeeper session it is part of the name. For others it is a hash of the name, which is always positive. */
+/**
+ * The numeric id of a session, in hex. For a ZooKeeper session it is part of the name. For a native one it is a hash of the name, which is always
+ * positive.
+ */
 export function ownerHex(session: string): string {
   if (session.startsWith(PREFIX) && session.length === PREFIX.length + 16) return session.slice(PREFIX.length);
   // Two FNV-1a hashes with different initial values (Fowler, Noll, Vo).

@@ -46,7 +46,7 @@ export function seenStat(path: string, node: TreeNode): NodeStat {
   return path === '/' && !node.directory?.has(NAME) ? { ...stat, childCount: stat.childCount + 1 } : stat;
 }
 
-/** The number of nodes below it. */
+/** The number of descendants that a ZooKeeper client sees. */
 export function seenBelow(path: string, node: TreeNode): number {
   if (path !== '/') return countBelow(node);
   const hidden = node.directory?.get(NAME);

@@ -72,7 +72,7 @@ export class Turns {
     return this.#head < this.#slots.length && this.#slots[this.#head]!.ready && !this.#ended && !this.stalled;
   }
 
-  /** Writes answers that are ready, in order, as long as `goOn` returns true. */
+  /** Writes answers that are ready, in order, as long as `hasTime` returns true. */
   answerReady(goOn: () => boolean = () => true): void {
     const slots = this.#slots;
     while (this.anyReady && goOn()) {

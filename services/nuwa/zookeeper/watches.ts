@@ -125,7 +125,7 @@ export class DoorWatches {
 /** The watches of one connection: at most one of each kind per path. */
 export class ConnectionWatches {
   readonly connection: Notified;
-  /** The last change that it was notified about, for the node itself and for its parent. */
+  /** Sequence number of the last change that the connection was notified of, as an event of the node and as one of its parent. */
   told = 0;
   toldParent = 0;
   readonly #door: DoorWatches;
@@ -141,7 +141,7 @@ export class ConnectionWatches {
     return this.#removals.size;
   }
 
-  /** @returns false if there are too many, so that it was not added */
+  /** @returns false if the watch was not added because there are too many */
   add(kind: ZkWatchKind, path: string): boolean {
     const key = kind + path;
     if (this.#removals.has(key)) return true;
