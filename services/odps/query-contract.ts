@@ -5,7 +5,7 @@ import type { JobProgress, JobResult } from '../fuxi/contract.ts';
 
 export const ODPS_QUERY = 'odpsQuery';
 
-/** The job that runs the stages of a query, and what people should know about them. */
+/** The job that runs a query's stages, with notices for the user. */
 export const plannedQuerySchema = z.strictObject({ job: z.record(z.string(), z.json()), notes: z.array(z.string()) });
 export type PlannedQuery = z.output<typeof plannedQuerySchema>;
 
@@ -19,26 +19,26 @@ export const queryDocumentSchema = z.strictObject({
   /** As in a job document. */
   quotaGroup: z.string().min(1).max(100).default('default'),
   priority: z.int().min(0).max(9).default(5),
-  /** Of each instance. DuckDB gets half of it, and stores on disk what does not fit. */
+  /** Memory per instance. DuckDB gets half of it, and spills the rest to disk. */
   memoryMiB: z
     .int()
     .min(256)
     .max(1 << 20)
     .default(512),
-  /** A directory in Pangu, or a prefix of objects. It gets one or several files. */
+  /** A Pangu directory or an OSS prefix that receives the result files. */
   destination: z.string().regex(/^(pangu|oss):\/\/[^/]+\/./, 'must be a directory such as pangu://local/out/sales or oss://bucket/sales'),
   format: z.enum(TABLE_FORMATS).default('parquet'),
   overwrite: z.boolean().default(false),
-  /** Written by the service if it has planned the query already. */
+  /** Set by the service if it has already planned the query. */
   planned: plannedQuerySchema.optional(),
 });
 export type QueryDocument = z.output<typeof queryDocumentSchema>;
 
 export const planRequestSchema = z.object({
-  /** Of the workflow. */
+  /** The workflow id. */
   id: z.string(),
   query: queryDocumentSchema,
-  /** That stages have asked for, because a value was unlike the samples. By table and column. */
+  /** Column types that failed stages requested because a value didn't match the samples, by table and column. */
   types: z.record(z.string(), z.record(z.string(), z.string())).optional(),
 });
 export type PlanRequest = z.output<typeof planRequestSchema>;
@@ -48,11 +48,11 @@ export const stagesId = (queryId: string): string => `${queryId}-stages`;
 
 export const QUERY_PHASES = ['planning', 'running', 'done', 'failed', 'cancelled'] as const;
 
-/** Answer of the query `progress`. */
+/** Result of the workflow query `progress`. */
 export interface QueryProgress {
   phase: (typeof QUERY_PHASES)[number];
   sql: string;
-  /** What runs as a single instance and why, and how files are read. */
+  /** Notices: which parts run in a single instance and why, and how files are read. */
   notes: readonly string[];
   /** The workflow `fuxiJob` that runs the stages. */
   job?: { workflowId: string; runId: string };
@@ -64,6 +64,6 @@ export interface QueryPort {
 }
 
 export interface RunningQuery {
-  /** Waits for the end. Cancels the query if the signal aborts. Errors: FuxiError. `seen`: gets the progress of the stages now and then. */
-  result(signal: AbortSignal, seen?: (progress: JobProgress) => void): Promise<JobResult>;
+  /** Waits for the result. Cancels the query if the signal aborts. `onProgress` is called periodically. Errors: FuxiError. */
+  result(signal: AbortSignal, onProgress?: (progress: JobProgress) => void): Promise<JobResult>;
 }

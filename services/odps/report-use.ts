@@ -10,7 +10,7 @@ interface Used {
   spillMiB: number;
 }
 
-/** Reports what queries and clients use of what they may have. @returns a function that stops reporting */
+/** Exports memory, disk and connection usage as shares of their limits. @returns a function that stops reporting */
 export function reportUse(
   { clients, usedShare }: Pick<Metrics<typeof ODPS_METRICS>, 'clients' | 'usedShare'>,
   { postgres, engine, memoryMiB, spillMiB }: Used,

@@ -21,11 +21,11 @@ export const odpsRole = {
   stops: 'work',
   guards: 'odps',
   rights: (at) => [
-    // Objects are in Pangu too. `copy … to` writes where the user may write.
+    // OSS objects are in Pangu too. `copy … to` writes wherever the user may write.
     { resource: at('pangu'), operations: ['read', 'write'] },
     // Large queries run as jobs.
     { resource: at('fuxi', 'quota'), operations: ['run'] },
-    // The key from which the passwords of users are made.
+    // The key from which users' passwords are derived.
     { resource: at('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
   endpoint: {

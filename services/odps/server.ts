@@ -29,7 +29,7 @@ import { RENEW_EVERY_MS } from './store/pending-files.ts';
 import { removeLeftovers } from './store/remove-leftovers.ts';
 import { createTableStore } from './store/table-store.ts';
 
-/** What does not fit in memory is on disk, up to so many times the memory. */
+/** Limit on spilled data, as a multiple of the memory limit. */
 const SPILL_FACTOR = 16;
 const LEFTOVERS_MS = 3_600_000;
 

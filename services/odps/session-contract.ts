@@ -1,18 +1,18 @@
-/** What lies between a door for clients, such as the Postgres protocol, and the engine that answers queries. */
+/** The interface between a client frontend, such as the Postgres protocol, and the query engine. */
 import type { DuckDBType, DuckDBValue } from '@duckdb/node-api';
 import type { Capability } from '../zhongkui/contract.ts';
 import type { StageProgress } from './contract.ts';
 import type { PlannedQuery, PlanRequest } from './query-contract.ts';
 
-/** Whoever asks, and what they may read and change. */
+/** The user who runs a query, with their rights. */
 export interface SqlUser {
   readonly name: string;
   readonly capabilities: readonly Capability[];
-  /** Decides instead of `capabilities`, for callers whose rights only their guard knows. */
+  /** Overrides `capabilities`, for RPC callers whose rights only the guard knows. */
   may?(operation: 'read' | 'write' | 'run', resource: string): boolean;
-  /** The one that the user has chosen for the next query. @default DEFAULT_GROUP */
+  /** The quota group that the user chose for the next query. @default DEFAULT_GROUP */
   quotaGroup?(): string;
-  /** Whether the user has asked that the next statement be refused if it changes anything. @default false */
+  /** Whether the next statement must be refused if it writes. @default false */
   isReadOnly?(): boolean;
 }
 
@@ -24,18 +24,18 @@ export interface ResultColumn {
 export interface SqlAnswer {
   /** Empty for statements that return no rows. */
   readonly columns: readonly ResultColumn[];
-  /** Rows in portions, read from the engine only as fast as they are taken. Ending the iteration early ends the query. */
+  /** Batches of rows, read from the engine only as fast as they are consumed. Ending the iteration early cancels the query. */
   readonly rows: AsyncIterable<DuckDBValue[][]>;
-  /** What was done, in the words of Postgres: `SELECT`, `INSERT`, `CREATE TABLE`. */
+  /** The Postgres command tag: `SELECT`, `INSERT`, `CREATE TABLE`. */
   readonly command: string;
-  /** What people should know about the answer, such as how a file was read. */
+  /** Notices for the user, such as how a file was parsed. */
   readonly notes?: readonly string[];
-  /** Of rows that were changed. */
+  /** Number of changed rows. */
   changed?: number;
 }
 
 export interface PreparedSql {
-  /** Types of the parameters `$1`, `$2` and so on. ANY where the text does not say. */
+  /** Types of the parameters `$1`, `$2` and so on. ANY if the type can't be inferred. */
   readonly parameters: readonly DuckDBType[];
   readonly columns: readonly ResultColumn[];
   run(values: readonly DuckDBValue[], signal: AbortSignal): Promise<SqlAnswer>;
@@ -43,37 +43,37 @@ export interface PreparedSql {
 }
 
 export interface PrepareOptions {
-  /** The client has already asked to run it. So what is read of OTS to describe it is not too old for the first run. */
+  /** The statement will run immediately, so the first run may reuse the OTS items read while preparing. */
   readonly runsAtOnce?: boolean | undefined;
 }
 
 export type IsolationLevel = 'read committed' | 'repeatable read' | 'serializable';
 
-/** All statements of a session belong to it until it ends. They must run one after the other. */
+/** Covers all of a session's statements until it ends. They must run one at a time. */
 export interface SqlTransaction {
   /** @returns a function that undoes all later changes */
   savepoint(): () => void;
-  /** Ends the transaction, also if it fails. After a SqlError nothing was published. After any other error that is unknown. */
+  /** Ends the transaction, even on failure. After a SqlError nothing was published; after any other error the outcome is unknown. */
   commit(): Promise<void>;
   rollback(): Promise<void>;
 }
 
 export interface SqlSession {
-  /** Takes a snapshot. Outside of a transaction, each statement is committed by itself. */
+  /** Starts a transaction and takes its snapshot. Outside a transaction, each statement autocommits. */
   begin(isolation: IsolationLevel): Promise<SqlTransaction>;
-  /** Errors: SqlError, with the place in the text. The signal ends it while it looks at files. */
+  /** The signal aborts the sampling of files. Errors: SqlError, with the position in the text. */
   prepare(sql: string, signal?: AbortSignal, options?: PrepareOptions): Promise<PreparedSql>;
   /** Rolls back an open transaction. */
   close(): Promise<void>;
 }
 
 export interface SqlEngine {
-  /** @param seen gets the stages of large queries while they run */
-  open(user: SqlUser, seen?: (stages: StageProgress[]) => void): Promise<SqlSession>;
+  /** @param onProgress receives the stage progress of large queries */
+  open(user: SqlUser, onProgress?: (stages: StageProgress[]) => void): Promise<SqlSession>;
   close(): Promise<void>;
 }
 
 export interface QueryPlanner {
-  /** Cuts a query into stages. Errors: SqlError. */
+  /** Splits a query into stages. Errors: SqlError. */
   plan(user: SqlUser, request: PlanRequest): Promise<PlannedQuery>;
 }

@@ -18,13 +18,13 @@ import { modifierOf, type PostgresType, postgresTypeOf } from './postgres-types.
 import type { DescribedColumn } from './server-messages.ts';
 import { DAYS_MAX, EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatTime, formatTimestamp } from './time-text.ts';
 
-/** A column of a result, and how its values are written. They are never null. */
+/** A result column, with encoders for its non-null values. */
 export interface OutputColumn extends DescribedColumn {
   text(value: DuckDBValue): string;
   binary(value: DuckDBValue, to: ByteWriter): void;
 }
 
-/** `seen`: the type that clients are told, if not the usual one. */
+/** `reported` overrides the Postgres type that clients see. */
 export function outputColumn({ name, type }: ResultColumn, seen = postgresTypeOf(type)): OutputColumn {
   return { name, type: seen, modifier: modifierOf(type), ...formatsOf(type, seen) };
 }
@@ -114,14 +114,14 @@ function arrayFormats(type: DuckDBType, item: PostgresType): ValueFormats {
       to.uint32(item.oid);
       if (items.length === 0) return;
       to.int32(items.length);
-      // The index of the first item.
+      // The array's lower bound.
       to.int32(1);
       for (const each of items) writeValue(to, each, binary);
     },
   };
 }
 
-/** With its length. -1 stands for null. */
+/** Writes a length-prefixed value. The length -1 means null. */
 export function writeValue(to: ByteWriter, value: DuckDBValue, write: (value: DuckDBValue, to: ByteWriter) => void): void {
   if (value === null) to.int32(-1);
   else to.withLength(() => write(value, to));
@@ -129,7 +129,7 @@ export function writeValue(to: ByteWriter, value: DuckDBValue, write: (value: Du
 
 const floatText = (value: number): string => (Object.is(value, -0) ? '-0' : String(value));
 
-/** The fewest digits that give the same number in four bytes. */
+/** The shortest text that round-trips as a 4-byte float. */
 function shortestFloat(value: number): string {
   if (!Number.isFinite(value) || value === 0) return floatText(value);
   for (let digits = 6; digits < 9; digits++) {
@@ -139,7 +139,7 @@ function shortestFloat(value: number): string {
   return String(Number(value.toPrecision(9)));
 }
 
-/** Times have different units in the engine. */
+/** The engine's time values, whose unit depends on the type. */
 type Ticks = { micros: bigint } | { seconds: bigint } | { millis: bigint } | { nanos: bigint };
 
 function microsOf(value: Ticks): bigint {

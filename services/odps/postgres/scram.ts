@@ -3,8 +3,8 @@ import { promisify } from 'node:util';
 import { PostgresError } from './postgres-error.ts';
 
 /**
- * SCRAM-SHA-256 (RFC 5802 and 7677): both sides prove that they know the password, and neither sends it.
- * The client sends a nonce. The server adds its own, with a salt. The client answers with a proof over all that was said, and the server with another.
+ * SCRAM-SHA-256 (RFC 5802 and 7677): both sides prove that they know the password, and neither sends it. The client sends a nonce. The server adds
+ * its own, with a salt. The client replies with a proof over the exchange so far, and the server with its own proof.
  */
 export const SCRAM = 'SCRAM-SHA-256';
 const ITERATIONS = 4_096;
@@ -16,11 +16,11 @@ const malformed = (): PostgresError => new PostgresError('protocolViolation', 'a
 
 export interface ScramChallenge {
   readonly message: string;
-  /** What the proof of the client covers, up to its own last message. */
+  /** The RFC's AuthMessage, without the client's final message. */
   readonly said: string;
   readonly nonce: string;
   readonly salt: Buffer;
-  /** The first field of the client's last message: it repeats whether the connection is bound to a channel. */
+  /** The expected first field of the client's final message, which repeats its channel-binding header. */
   readonly binding: string;
 }
 
@@ -33,7 +33,7 @@ export function scramChallenge(first: string, serverNonce: string, salt: Buffer)
   return { message, said: `${bare},${message}`, nonce, salt, binding: `c=${Buffer.from(header).toString('base64')}` };
 }
 
-/** Checks the client's last message. Returns the server's proof, or nothing if the password is wrong. */
+/** Verifies the client's final message. @returns the server's proof, or undefined if the password is wrong */
 export async function checkScramProof(last: string, challenge: ScramChallenge, password: string): Promise<string | undefined> {
   const [, withoutProof, proofText] = /^(.*),p=([A-Za-z0-9+/=]+)$/s.exec(last) ?? [];
   if (!withoutProof || !proofText) throw malformed();

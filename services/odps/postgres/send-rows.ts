@@ -5,10 +5,10 @@ import type { Outbox } from './outbox.ts';
 import { writeValue } from './result-values.ts';
 import { formatOf, writeComplete, writeCopyDone, writeCopyOut, writeMessage, writeSuspended } from './server-messages.ts';
 
-/** Rows that are taken from the engine at once. */
+/** Rows fetched from the engine at a time. */
 const PORTION = 2_048;
 
-/** Sends the rows of an answer, at most `rowsMax`. Returns false if some may be left. */
+/** Sends at most `rowsMax` rows of an answer. @returns false if rows may remain */
 export async function sendRows(to: Outbox, answer: Answer, formats: Formats, rowsMax: number): Promise<boolean> {
   const { columns, rows } = answer;
   const writers = columns.map(({ text, binary }, i) =>
@@ -23,7 +23,7 @@ export async function sendRows(to: Outbox, answer: Answer, formats: Formats, row
     }
     for (const row of portion) {
       sent++;
-      // The engine counts changed rows in a row of its own, which is not for clients.
+      // The engine reports the count of changed rows as a row, which clients must not get.
       if (columns.length === 0) continue;
       writeMessage(to, 'D', () => {
         to.int16(row.length);

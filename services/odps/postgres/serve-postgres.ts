@@ -15,17 +15,17 @@ import { PostgresError } from './postgres-error.ts';
 import { writeCancelKey, writeError, writeNegotiation } from './server-messages.ts';
 import { readStartMessage, type StartMessage } from './start-messages.ts';
 
-/** As long as Postgres allows. */
+/** The same limit as in Postgres. */
 const START_BYTES_MAX = 10_000;
 const START_MS_MAX = 60_000;
-/** How long statements may go on when the server stops. Its process has 10 s for all its roles. */
+/** Grace period for running statements at shutdown. The process has 10 s to stop all its roles. */
 const STOP_MS_MAX = 8_000;
 const KEY_BYTES = 8;
 
-/** Where it listens is in the configuration of the role. */
+/** The listen address and TLS files come from the role's `endpoint`. */
 export interface PostgresServerOptions extends NonNullable<RoleConfig['endpoint']> {
   engine: SqlEngine;
-  /** The name of a user is the id of an access key, and the password its secret. */
+  /** The user name is the id of an access key, and the password is its secret. */
   findUser: FindUser;
   measure: MeasureQuery;
   log: Logger;
@@ -33,16 +33,16 @@ export interface PostgresServerOptions extends NonNullable<RoleConfig['endpoint'
   onPortTaken?: (() => void) | undefined;
   /** @default 200 */
   connectionsMax?: number;
-  /** The longest message of a client, such as a query with its parameters. @default 64 MiB */
+  /** Size limit of a client message, such as a query with its parameters. @default 64 MiB */
   messageBytesMax?: number;
 }
 
 export interface PostgresServer {
-  /** For clients, as `host:port`. */
+  /** The address for clients, as `host:port`. */
   readonly address: string;
-  /** How many are connected, and how many can be. */
+  /** Current and maximum number of connections. */
   readonly clients: { readonly connected: number; readonly max: number };
-  /** Accepts no more connections, and lets statements finish for some seconds. */
+  /** Stops accepting connections, and gives running statements a few seconds to finish. */
   stop(): Promise<void>;
 }
 
@@ -81,11 +81,11 @@ export async function servePostgres(options: PostgresServerOptions): Promise<Pos
 interface ClientOptions extends PostgresServerOptions {
   readonly secure: SecureContext | undefined;
   readonly byKey: Map<string, Connection>;
-  /** There are too many connections. */
+  /** The connection limit has been reached. */
   readonly isFull: boolean;
 }
 
-/** One connection from its first byte to its last. */
+/** The lifecycle of one client socket: TLS, startup, authentication and shutdown. */
 class Client {
   #socket: Socket;
   readonly #options: ClientOptions;
@@ -98,7 +98,7 @@ class Client {
     this.#socket = socket;
     this.#inbox = new Inbox(socket);
     this.#outbox = new Outbox(socket);
-    // The error is followed by `close`, which the inbox tells.
+    // Ignored, because a `close` event follows, which the inbox reports.
     socket.on('error', () => {});
   }
 
@@ -110,7 +110,7 @@ class Client {
       clearTimeout(late);
       await connection?.serve();
     } catch (error) {
-      // Others may be about the inside of the cluster, and nobody knows yet who the client is.
+      // Hide other errors: they may reveal cluster internals, and the client may not be authenticated.
       const shown = error instanceof PostgresError ? error : new PostgresError('internalError', 'the server has failed');
       writeError(this.#outbox, shown, 'FATAL');
       await this.#outbox.flush();
@@ -122,7 +122,7 @@ class Client {
     }
   }
 
-  /** Idle clients are sent away, others when they have their answer. */
+  /** Disconnects an idle client at once, and a busy one after its reply. */
   stop(): void {
     if (this.#connection?.stop() ?? true) this.#farewell();
   }
@@ -131,7 +131,7 @@ class Client {
     this.#socket.destroy();
   }
 
-  /** Answers requests for encryption, until the client says who it is. Undefined if it wants something else, or has left. */
+  /** Handles encryption requests until the startup message arrives. @returns undefined after a cancel request or a disconnect */
   async #start(): Promise<Extract<StartMessage, { kind: 'start' }> | undefined> {
     for (;;) {
       const frame = await this.#inbox.next(false, START_BYTES_MAX);
@@ -146,7 +146,7 @@ class Client {
   }
 
   #encrypt(secureContext: SecureContext): void {
-    // Whatever came in clear before could have been put there by somebody else.
+    // Plaintext received before the handshake could have been injected by a third party.
     if (!this.#inbox.release()) throw new PostgresError('protocolViolation', 'the client has sent more before encryption began');
     this.#socket = new TLSSocket(this.#socket, { isServer: true, secureContext });
     this.#socket.on('error', () => {});

@@ -9,13 +9,13 @@ export type TransactionState = 'I' | 'T' | 'E';
 export interface DescribedColumn {
   readonly name: string;
   readonly type: PostgresType;
-  /** Precision and scale of a numeric, as Postgres packs them. -1: none. */
+  /** Precision and scale of a numeric, encoded as in Postgres; -1 if none. */
   readonly modifier: number;
 }
 
 export const formatOf = (formats: Formats, index: number): number => formats[formats.length === 1 ? 0 : index] ?? 0;
 
-/** Messages to a client, one function each (chapter "Message Formats" in the manual of Postgres). */
+/** Frames a message to a client. Each message type has a function below (see "Message Formats" in the Postgres manual). */
 export function writeMessage(to: ByteWriter, type: string, write: () => void = () => {}): void {
   const { length } = to;
   try {
@@ -45,10 +45,10 @@ export function writeParameterStatus(to: ByteWriter, name: string, value: string
   });
 }
 
-/** With this key, another connection can cancel what this one does. */
+/** Sends BackendKeyData: the key with which another connection can cancel this one's statement. */
 export const writeCancelKey = (to: ByteWriter, key: Buffer): void => writeMessage(to, 'K', () => to.bytes(key));
 
-/** Offers the newest minor version that the server speaks, and names the options that it does not know. */
+/** Sends NegotiateProtocolVersion: the newest supported minor version, and the unrecognised options. */
 export function writeNegotiation(to: ByteWriter, unknownOptions: readonly string[]): void {
   writeMessage(to, 'v', () => {
     to.int32(0);
@@ -69,7 +69,7 @@ export function writeColumns(to: ByteWriter, columns: readonly DescribedColumn[]
     to.int16(columns.length);
     columns.forEach(({ name, type, modifier }, i) => {
       to.zeroEnded(name);
-      // No table and no column of one: the engine does not say where a value comes from.
+      // Table oid and column number are 0, because the engine does not report a value's origin.
       to.int32(0);
       to.int16(0);
       to.uint32(type.oid);
@@ -89,7 +89,7 @@ export function writeCopyOut(to: ByteWriter, columns: number, binary: boolean): 
   });
 }
 
-/** Warnings and notices go beside an answer, and errors take its place. */
+/** Sends an ErrorResponse, which replaces the reply, or a NoticeResponse, which accompanies it. */
 export function writeError(to: ByteWriter, error: ErrorFields, severity: 'ERROR' | 'FATAL' | 'WARNING' | 'NOTICE' = 'ERROR'): void {
   const fields = {
     S: severity,

@@ -14,25 +14,25 @@ import { prepareInDuckDb } from './duckdb-statement.ts';
 import { modifierOf, postgresTypeOf } from './postgres-types.ts';
 import { readSchemas, readTables } from './read-tables.ts';
 
-/** The first numbers belong to Postgres itself. */
+/** Lower oids are reserved for Postgres' built-in objects. */
 const OID_MIN = 16_384;
-/** Filled from the engine. All that the catalogue says about tables comes from them. */
+/** The base tables, filled from the engine. All catalogue views about tables derive from them. */
 const OWN_TABLE = /^own_(tables|columns|schemas)$/;
 
 type Facts = Omit<CatalogueFacts, 'settings'>;
 
-/** Answers questions about the catalogue from a small DuckDB, which is opened for the first of them. It knows the engine's tables, but has none of their rows. */
+/** Answers catalogue queries from a small DuckDB, opened on first use. It has the metadata of the engine's tables, but none of their rows. */
 export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   readonly #engine: SqlSession;
   readonly #facts: Facts;
   readonly #currentSettings: () => CatalogueFacts['settings'];
   #settings: CatalogueFacts['settings'];
   #definitions: Map<string, string>;
-  /** What DuckDB has, with whether it reads the list of tables. */
+  /** The views and macros created so far, and whether each reads the base tables. */
   readonly #made = new Map<string, boolean>();
   #opening: Promise<{ instance: DuckDBInstance; connection: DuckDBConnection }> | undefined;
   #listed: unknown;
-  /** Counts the changes in DuckDB. */
+  /** Incremented whenever the DuckDB's contents change. */
   #version = 0;
 
   constructor(engine: SqlSession, facts: Facts, settings: () => CatalogueFacts['settings']) {
@@ -43,17 +43,17 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     this.#definitions = catalogueDefinitions({ ...facts, settings: this.#settings });
   }
 
-  /** Whether a query asks about the catalogue. A user's table can have a name that begins with `pg_`. Then there is no such table here, and the engine must answer. */
+  /** Whether a query targets the catalogue. If it names a user's table that starts with `pg_`, preparing fails here and the engine answers. */
   knows(tokens: readonly Token[]): boolean {
     return isCatalogueQuery(tokens, (name) => this.#definitions.has(name));
   }
 
-  /** The edits that a statement needs. */
+  /** The rewrites that a catalogue query needs for DuckDB. */
   edit(tokens: readonly Token[]): Edit[] {
     return usesCatalogue(tokens) ? catalogueEdits(tokens, (name) => this.#definitions.has(name)) : [];
   }
 
-  /** Each run sees the tables and settings as the session sees them then. */
+  /** Each run sees the session's tables and settings as of that time. */
   async prepare(sql: string): Promise<PreparedSql> {
     const { connection } = await this.#open();
     const readsTables = await this.#makeAllIn(connection, sql);
@@ -64,7 +64,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
       run: async (values, signal) => {
         await this.#updateSettings(connection);
         if (readsTables) await this.#readTables(connection);
-        // A plan can depend on the rows that were there when it was made.
+        // Prepare again, because a plan can depend on the rows that existed when it was made.
         if (version !== this.#version) {
           const next = await prepareInDuckDb(connection, sql);
           prepared.close();
@@ -86,7 +86,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     return (this.#opening ??= openDuckDb());
   }
 
-  /** Makes the views and macros that a statement names. @returns whether it reads the list of tables */
+  /** Creates the views and macros that a statement references. @returns whether it reads the base tables */
   async #makeAllIn(connection: DuckDBConnection, sql: string): Promise<boolean> {
     let readsTables = false;
     for (const { kind, value } of sqlTokens(sql)) if (kind !== 'string' && (await this.#make(connection, value))) readsTables = true;
@@ -97,7 +97,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     const definition = this.#definitions.get(name);
     if (definition === undefined) return OWN_TABLE.test(name);
     if (!this.#made.has(name)) {
-      // A definition has its own name in it.
+      // Mark it first to stop the recursion, since a definition contains its own name.
       this.#made.set(name, false);
       this.#made.set(name, await this.#makeAllIn(connection, definition));
       await connection.run(definition);
@@ -138,7 +138,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     );
     const columnRows = tables.flatMap(({ name: table, columns }) =>
       columns.map(({ name, type, comment }, i) => {
-        // What is not known here is shown as text.
+        // Unknown types are shown as text.
         const known = types.get(type) ?? VARCHAR;
         return sqlRow([oidOf(table), name, i + 1, postgresTypeOf(known).oid, modifierOf(known), comment]);
       }),
@@ -164,12 +164,12 @@ async function openDuckDb(): Promise<{ instance: DuckDBInstance; connection: Duc
   };
   const instance = await DuckDBInstance.create(':memory:', settings);
   const connection = await instance.connect();
-  // Clients write what runs here. It must reach neither files nor the network, nor fill the disk.
+  // Clients' SQL runs here, so it must not reach files or the network, or fill the disk.
   await connection.run(
     `set temp_directory = ''; set enable_external_access = false; set errors_as_json = true; set lock_configuration = true; ${OWN_TABLES}`,
   );
   return { instance, connection };
 }
 
-/** The same for each connection, since some clients use several for one question. */
+/** Oids are hashes, so they agree across connections. Some clients use several connections for one lookup. */
 const oidOf = (name: string): number => OID_MIN + (createHash('sha256').update(name).digest().readUInt32BE() >>> 2);

@@ -4,21 +4,21 @@ import { PostgresError } from './postgres-error.ts';
 type Values = ReadonlyMap<string, string>;
 type Timeout = 'statement_timeout' | 'idle_in_transaction_session_timeout' | 'idle_session_timeout';
 
-/** The settings of one connection, by their names in lower case. Maps are replaced and never changed, so that a rollback can go back to earlier ones. */
+/** The settings of one connection, by lowercase name. The maps are copy-on-write, so that a rollback can restore earlier ones. */
 export class SessionSettings {
-  /** What `reset` goes back to. */
+  /** The values that `reset` restores. */
   readonly #atStart = new Map<string, string>();
   #ofSession: Values = new Map();
-  /** Until the transaction ends. */
+  /** Values from `set local`, which last until the transaction ends. */
   #local: Values = new Map();
-  /** What the client has been told. */
+  /** The values last reported to the client. */
   readonly #reported = new Map<string, string>();
 
   constructor(user: string) {
     this.#atStart.set('session_authorization', user);
   }
 
-  /** Takes the parameters of a client's first message, or refuses them. @returns warnings */
+  /** Applies the parameters of the startup message, or refuses them. @returns warnings */
   start(given: Values): PostgresError[] {
     const warnings: PostgresError[] = [];
     for (const [name, value] of optionsIn(given.get('options') ?? '')) this.#setAtStart(name.toLowerCase(), value);
@@ -28,7 +28,7 @@ export class SessionSettings {
       try {
         this.#setAtStart(name.toLowerCase(), value);
       } catch (error) {
-        // JDBC always sends the zone of its JVM, in this spelling, and then goes by the one that it is told.
+        // Only warn: JDBC always sends its JVM's zone under this name, and then uses the zone that the server reports.
         if (name !== 'TimeZone') throw error;
         warnings.push(error as PostgresError);
       }
@@ -42,7 +42,7 @@ export class SessionSettings {
     return value;
   }
 
-  /** Without a value: back to the one at the start. */
+  /** An undefined value restores the initial one. */
   set(name: string, value: string | undefined, isLocal: boolean): void {
     const next = this.parse(name, value);
     const local = new Map(this.#local);
@@ -54,7 +54,7 @@ export class SessionSettings {
     this.#local = local;
   }
 
-  /** The value that `set` would give it. */
+  /** Validates and normalises a value without setting it. */
   parse(name: string, value: string | undefined): string {
     const setting = findSetting(name);
     if (!setting) throw unknownSetting(name);
@@ -67,7 +67,7 @@ export class SessionSettings {
     throw new PostgresError(isSubset ? 'featureNotSupported' : 'invalidParameterValue', message, { hint });
   }
 
-  /** The modes of the open transaction stay. */
+  /** Keeps the modes of the open transaction. */
   resetAll(): void {
     this.#ofSession = new Map();
     this.#local = new Map([...this.#local].filter(([name]) => isTransactionMode(name)));
@@ -90,7 +90,7 @@ export class SessionSettings {
     };
   }
 
-  /** What the client must be told: all reported settings at first, and then those that have changed. */
+  /** Settings to report to the client: all reported ones at first, then those that changed. */
   takeReports(): [name: string, value: string][] {
     const reported = SETTINGS.filter(({ reported }) => reported).map(({ name }) => this.#entry(name));
     const changed = reported.filter(([name, value]) => this.#reported.get(name) !== value);
@@ -98,18 +98,18 @@ export class SessionSettings {
     return changed;
   }
 
-  /** With those that belong to the client. */
+  /** All settings, including the client's custom ones. */
   all(): [name: string, value: string][] {
     const own = [...this.#atStart.keys(), ...this.#ofSession.keys(), ...this.#local.keys()].filter((name) => name.includes('.'));
     return [...SETTINGS.map(({ name }) => name), ...new Set(own)].map((name) => this.#entry(name));
   }
 
-  /** Whether the client wants to be told such things. */
+  /** Whether `client_min_messages` admits this severity. */
   wants(severity: 'WARNING' | 'NOTICE'): boolean {
     return MESSAGE_LEVELS.indexOf(this.get('client_min_messages')) <= MESSAGE_LEVELS.indexOf(severity.toLowerCase());
   }
 
-  /** 0: none. */
+  /** 0 means no timeout. */
   timeoutMs(name: Timeout): number {
     return durationMs(this.get(name));
   }
@@ -132,7 +132,7 @@ export class SessionSettings {
   }
 }
 
-/** Reads `-c name=value --name=value`, as libpq sends PGOPTIONS. A backslash keeps a space in a value. */
+/** Parses `-c name=value --name=value`, as libpq sends PGOPTIONS. A backslash escapes a space in a value. */
 function optionsIn(options: string): [name: string, value: string][] {
   return [...options.matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)|\S+/g)].map(([option, name, value]) => {
     if (name === undefined)

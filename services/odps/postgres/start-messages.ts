@@ -1,7 +1,7 @@
 import { ByteReader } from './byte-reader.ts';
 import { PostgresError } from './postgres-error.ts';
 
-/** What a client sends first, in a message without a type. */
+/** A client's first message, which has no type byte. */
 export type StartMessage =
   | { readonly kind: 'tls' | 'gss' }
   | { readonly kind: 'cancel'; readonly key: string }

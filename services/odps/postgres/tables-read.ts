@@ -1,4 +1,4 @@
-/** Finds the tables of a query in its tokens. DuckDB's parser can't be asked, because it refuses much of what clients write about the catalogue. */
+/** Finds a query's tables from its tokens. DuckDB's parser can't be used, because it rejects many of the catalogue queries that clients send. */
 import { READERS } from '../core/read-file-options.ts';
 import { closing } from '../core/rename-tables.ts';
 import type { Token } from '../core/sql-tokens.ts';
@@ -10,9 +10,9 @@ export interface TableUse {
   readonly name: string;
 }
 
-/** What is known within one pair of brackets. */
+/** Parser state within one pair of brackets. */
 interface Scope {
-  /** Elsewhere, `from` belongs to a function such as `extract`. */
+  /** Outside a query, `from` belongs to a function such as `extract`. */
   isQuery: boolean;
   isInFrom: boolean;
 }
@@ -20,7 +20,7 @@ interface Scope {
 const AFTER_FROM = new Set('select values with where group having window qualify order limit offset union intersect except'.split(' '));
 const BEFORE_TABLE = new Set(['lateral', 'only']);
 
-/** Without CTEs, and without functions that only generate rows. */
+/** Lists the tables that a query reads, except CTEs and functions that only generate rows. */
 export function tablesRead(tokens: readonly Token[]): TableUse[] {
   const tables: TableUse[] = [];
   const scopes: Scope[] = [{ isQuery: true, isInFrom: false }];

@@ -21,7 +21,7 @@ export function formatDate(days: number): string {
 /** In UTC. */
 export const formatTimestamp = (micros: bigint): string => formatTime(new DuckDBTimestampValue(micros).toString());
 
-/** Times before the first year are the only ones that the engine reads in another form. */
+/** Converts a BC time to the engine's format. All other times have the same format in both. */
 export const parseTime = (text: string): string => text.replace(/^(\S+)(.*) BC$/, '$1 (BC)$2');
 
 /** As in `1 year -2 mons +3 days 04:05:06.7`. */

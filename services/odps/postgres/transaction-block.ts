@@ -1,6 +1,6 @@
 /**
- * The transaction of a connection, with the rules of Postgres. Every statement runs in one. Without `begin` it is implicit: it ends with the simple query, or with
- * the sync of the extended protocol. It covers tables, settings and cursors.
+ * A connection's transaction, following Postgres' rules. Every statement runs in one. Without `begin` it is implicit, and ends with the simple query
+ * or with the extended protocol's sync. It covers tables, settings and cursors.
  */
 import { reasonOf } from '../../base/errors.ts';
 import { SqlError } from '../contract.ts';
@@ -16,7 +16,7 @@ type State = 'none' | 'single' | 'implicit' | 'explicit' | 'failed';
 
 interface Savepoint {
   readonly name: string;
-  /** Undefined if it is older than the transaction of the engine. */
+  /** Undefined if the savepoint predates the engine's transaction. */
   readonly restoreTables: (() => void) | undefined;
   readonly restoreSettings: () => void;
   readonly closeLaterCursors: () => Promise<void>;
@@ -32,7 +32,7 @@ export interface BlockOptions {
 export class TransactionBlock {
   readonly #options: BlockOptions;
   #state: State = 'none';
-  /** Begins with the first query, because the isolation level can change until then. */
+  /** The engine's transaction. It starts with the first query, because the isolation level can change until then. */
   #tables: { transaction: SqlTransaction; restore: () => void } | undefined;
   #restoreSettings = (): void => {};
   #savepoints: Savepoint[] = [];
@@ -41,7 +41,7 @@ export class TransactionBlock {
     this.#options = options;
   }
 
-  /** As clients are told it. */
+  /** The status sent in ReadyForQuery. */
   get status(): TransactionState {
     return this.#state === 'explicit' ? 'T' : this.#state === 'failed' ? 'E' : 'I';
   }
@@ -60,7 +60,7 @@ export class TransactionBlock {
     if (this.#state === 'none') this.#start(isLast ? 'single' : 'implicit');
   }
 
-  /** Call it before anything of tables is read. A single statement needs no transaction of the engine, unless its reads must be checked. */
+  /** Call it before reading any table. A single statement needs no engine transaction, unless it is serializable. */
   async takeSnapshot(): Promise<void> {
     const level = this.#options.settings.get('transaction_isolation');
     if (this.#tables || !(this.isBlock || (this.#state === 'single' && level === 'serializable'))) return;
@@ -76,7 +76,7 @@ export class TransactionBlock {
     this.#state = 'explicit';
   }
 
-  /** @param chains begins another transaction with the same modes @returns what was done */
+  /** @param chains starts another transaction with the same modes @returns whether it committed or rolled back */
   async end(wanted: 'commit' | 'rollback', chains: boolean): Promise<'commit' | 'rollback'> {
     const { settings, warn } = this.#options;
     if (chains) this.#checkExplicit(`${wanted} and chain`);
@@ -95,13 +95,13 @@ export class TransactionBlock {
     if (this.#state === 'single' || this.#state === 'implicit') await this.#commit();
   }
 
-  /** After an error, an explicit transaction accepts nothing but its end, and an implicit one is rolled back. */
+  /** After an error, an explicit transaction accepts only commit or rollback, and an implicit one is rolled back. */
   async fail(): Promise<void> {
     if (this.status !== 'I') this.#state = 'failed';
     else if (this.#state !== 'none') await this.#rollback();
   }
 
-  /** Without a value: back to the default. */
+  /** An undefined value restores the default. */
   set(name: string, value: string | undefined, isLocal: boolean): void {
     const { settings, warn } = this.#options;
     const isMode = isTransactionMode(name);
@@ -167,7 +167,7 @@ export class TransactionBlock {
     await this.#options.cursors.endTransaction(action);
   }
 
-  /** A transaction can always become read-only. */
+  /** Modes can change only before the first query or savepoint, except that a transaction can always become read-only. */
   #checkMode(name: TransactionMode, value: string): void {
     if (value === this.#options.settings.get(name) || (name === 'transaction_read_only' && value === 'on')) return;
     if (this.hasSnapshot || this.#savepoints.length > 0)
@@ -179,7 +179,7 @@ export class TransactionBlock {
       throw new PostgresError('noActiveTransaction', `${statement.toUpperCase()} can only be used in transaction blocks`);
   }
 
-  /** The latest of this name. */
+  /** Index of the latest savepoint with this name. */
   #find(name: string): number {
     const index = this.#savepoints.findLastIndex((savepoint) => savepoint.name === name);
     if (index < 0) throw new PostgresError('unknownSavepoint', `savepoint "${name}" does not exist`);

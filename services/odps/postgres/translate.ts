@@ -10,12 +10,12 @@ import { castLiteralRewrites, untypedLiteralRewrites, untypedLiterals } from './
 import { type Rewrite, typeRewrites } from './type-rewrites.ts';
 
 export interface Translation {
-  /** With those that the statement had before. */
+  /** Includes the edits that the statement already had. */
   readonly edits: readonly Edit[];
   readonly notes: readonly string[];
 }
 
-/** Gives the type names and literals of a statement the meaning that they have in Postgres. */
+/** Rewrites a statement's type names and literals so that they keep their Postgres meaning in DuckDB. */
 export async function translate(session: Pick<SqlSession, 'prepare'>, text: StatementText): Promise<Translation> {
   const { original, tokens } = text;
   const isFree = ({ edits }: Rewrite): boolean => !edits.some((edit) => text.edits.some((given) => overlap(edit, given)));
@@ -36,11 +36,11 @@ export async function translate(session: Pick<SqlSession, 'prepare'>, text: Stat
 
 const overlap = (a: Edit, b: Edit): boolean => a.start < b.end && b.start < a.end;
 
-/** The texts in comments and functions are no values. */
+/** The strings in `comment` and `create function` are not values, so parameters can't replace them. */
 const takesParameters = (tokens: readonly Token[]): boolean =>
   !is(tokens[0], 'comment') && !(is(tokens[0], 'create') && (is(tokens[1], 'function') || is(tokens[3], 'function')));
 
-/** Prepares the statement with parameters in the place of the literals, so that the engine tells their types. */
+/** Prepares the statement with the literals replaced by parameters, so that the engine infers their types. */
 async function inferTypes(
   session: Pick<SqlSession, 'prepare'>,
   { original, tokens, edits, signal }: StatementText,
@@ -56,6 +56,6 @@ async function inferTypes(
     prepared.close();
     return prepared.parameters.slice(count);
   } catch {
-    return []; // no parameter may stand there, or the statement itself fails next
+    return []; // a parameter is not allowed there, or the statement itself will fail next
   }
 }

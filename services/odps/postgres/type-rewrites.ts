@@ -1,6 +1,6 @@
 /**
- * Type names that mean something else in DuckDB than in Postgres. There, `float` has 4 bytes, `numeric` has three decimals, and a cast to `bytea` reads only the first
- * pair of hexadecimal digits as a byte.
+ * Rewrites type names that differ between Postgres and DuckDB. In DuckDB, `float` has 4 bytes, `numeric` has three decimals, and a cast to `bytea`
+ * decodes only the first pair of hex digits.
  */
 import type { Part } from '../core/change.ts';
 import type { Edit } from '../core/edited-sql.ts';
@@ -10,15 +10,15 @@ import { is } from '../core/token-reader.ts';
 import type { Cast, Span } from './casts.ts';
 import { toDecimal } from './parameters.ts';
 
-/** Edits that only work together, and what the client should be told about them. */
+/** Edits that must be applied together, with a notice for the client. */
 export interface Rewrite {
   readonly edits: readonly Edit[];
   readonly note?: string | undefined;
 }
 
-/** DuckDB has no numeric without a scale, and a product has the decimals of all its factors. With ten, three factors still fit into 38 digits. */
+/** DuckDB has no numeric without a scale, and a product's scale is the sum of its factors'. With ten, three factors still fit in 38 digits. */
 const FACTOR_SCALE = 10;
-/** Holds every digit of a double from 0.01 on. */
+/** Holds every digit of a double of at least 0.01. */
 const CAST_SCALE = 18;
 const NUMERIC_NAMES: readonly string[] = ['numeric', 'decimal', 'dec'];
 
@@ -44,9 +44,9 @@ function castRewrite(tokens: readonly Token[], cast: Cast): Rewrite {
   return renamed(tokens, cast.type, CAST_SCALE, castNote(CAST_SCALE));
 }
 
-/** Also within arrays and structs. @param note is told if the type has a numeric */
+/** Renames `float` and `numeric`, also inside arrays and structs. @param note sent to the client if the type contains a numeric */
 function renamed(tokens: readonly Token[], [first, last]: Span, scale: number, note: string): Rewrite {
-  // A bracket gives a precision, and a further word shows that this one names a field.
+  // Skip names followed by `(`, which have a precision, or by another word, which are field names.
   const names = tokens
     .slice(first, last + 1)
     .filter((_, i, type) => !type[i + 1] || [',', ')', '[', 'array'].some((each) => is(type[i + 1], each)));
@@ -70,14 +70,14 @@ function numericCast(tokens: readonly Token[], { whole, operand, type }: Cast): 
   const note = isRoundedAnyway(tokens, whole) ? undefined : castNote(scale);
   if (first === last && (first.kind === 'parameter' || first.kind === 'string'))
     return { edits: [replace(name, name, decimal(scale))], note };
-  // The text of a double has the digits that people expect. A direct cast would turn 1234567.89 into 1234567.889999999897.
+  // Cast through text, which has the digits that users expect. A direct cast would turn 1234567.89 into 1234567.889999999897.
   const asText = is(tokens[type[0] - 1], '::') ? [after(last, '::varchar')] : [before(first, '('), after(last, ')::varchar')];
   return { edits: [...asText, replace(name, name, decimal(scale))], note };
 }
 
 function numberLiteral(operand: readonly Token[]): ReturnType<typeof toDecimal> {
   const isText = operand.length === 1 && operand[0]!.kind === 'string';
-  // A sign is a token of its own. `toDecimal` refuses any other arithmetic.
+  // A sign is a separate token. `toDecimal` rejects any other arithmetic.
   const isNumber = operand.every((token) => token.kind === 'number' || is(token, '-') || is(token, '+'));
   return isText || isNumber ? toDecimal(operand.map(({ value }) => value.trim()).join('')) : undefined;
 }
@@ -89,19 +89,19 @@ function isRoundedAnyway(tokens: readonly Token[], [first, last]: Span): boolean
   return is(comma, ')') || (is(comma, ',') && Number(decimals?.value) <= CAST_SCALE && is(end, ')'));
 }
 
-/** For computed values and arrays of them. Literals and parameters are converted before the engine sees them. */
+/** Rewrites `bytea` casts of computed values and arrays. Literals and parameters are converted before the engine sees them. */
 function bytesCast(tokens: readonly Token[], { whole, operand, type }: Cast): Rewrite {
   const [first, last] = [tokens[operand[0]]!, tokens[operand[1]]!];
   if (first === last && (first.kind === 'string' || first.kind === 'parameter' || is(first, 'null'))) return { edits: [] };
   const isTried = whole[0] < operand[0] && is(tokens[whole[0]], 'try_cast');
   const lambda = isTried ? AS_BYTES.replaceAll('v::blob', 'try_cast(v as blob)') : AS_BYTES;
-  // A single value goes through a list too, so that it is computed only once.
+  // A scalar is wrapped in a list too, so that it is evaluated only once.
   const [head, tail] = is(tokens[type[1]], ']') ? ['', `, ${lambda})`] : ['[', `], ${lambda})[1]`];
   const start = { start: tokens[whole[0]]!.start, end: first.start, text: `list_transform(${head}` };
   return { edits: [start, replace(tokens[operand[1] + 1]!, tokens[whole[1]]!, tail)] };
 }
 
-/** The types of new columns and functions. */
+/** Finds the types in definitions of columns and functions. */
 function definedTypes(original: string, tokens: readonly Token[]): Span[] {
   if (!is(tokens[0], 'create') && !is(tokens[0], 'alter')) return [];
   const offset = tokens[0]!.start;
@@ -118,7 +118,7 @@ function typesIn(sql: string): Part[] {
     if (change?.kind === 'create function') return [...change.parameters.map(({ type }) => type), change.returns];
     return change?.kind === 'add column' ? [change.column.type] : [];
   } catch {
-    return []; // the engine reports the mistake, with its position
+    return []; // the engine will report the error, with its position
   }
 }
 

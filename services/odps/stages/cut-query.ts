@@ -9,12 +9,12 @@ import { withViews } from './with-views.ts';
 
 export interface CutQuery {
   plan: QueryPlan;
-  /** What runs as one instance, and why. */
+  /** Notices about the parts that run in a single instance, and why. */
   notes: string[];
   columns: ResultColumn[];
 }
 
-/** Cuts a query into stages, and shares its tables out to their instances. @param hasOneEnd one instance gives all of the result */
+/** Splits a query into stages and assigns its tables' data to their instances. @param hasOneEnd a single instance produces the result */
 export async function cutQuery(
   { sql, views, tables, functions, needed, planner }: Pick<OpenQuery, 'sql' | 'views' | 'tables' | 'functions' | 'needed' | 'planner'>,
   partitions: number,

@@ -1,4 +1,4 @@
-/** Cuts the SQL of a job's task into stages, as that of a large query. It runs where the job is planned, so it needs no role `odps`. */
+/** Splits the SQL of a job's task into stages, like a large query. It runs in the worker that plans the job, so it needs no `odps` role. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ export function createTaskCutter(storage: Storage, sharedDirectories: readonly s
     try {
       return await cutTask(services, planner, query);
     } catch (error) {
-      // One instance needs no plan. It reports what is wrong with the query or its files.
+      // Fall back to one instance, which needs no plan and will report any error in the query or its files.
       return whole(`it can't be planned: ${messageOf(error)}`);
     } finally {
       planner.close();
@@ -53,7 +53,7 @@ async function cutTask(services: SourceServices, planner: Planner, asked: TaskQu
   const needed = await chooseParts({ ...query, connection });
   const partitions = partitionsFor(bytesRead(tables, needed), 1, asked.partBytes);
   if (partitions === 1) return { notes: [] };
-  // The result is one file, as that of a single instance is.
+  // Produce a single result file, as one instance would.
   const { plan, notes } = await cutQuery({ ...query, needed: async () => needed }, partitions, true);
   return plan.stages.length > 1 ? { plan, notes } : { notes };
 }

@@ -1,15 +1,15 @@
 /**
- * One instance reads the rows of a task in the order of its files. SQL does not promise that, but queries such as `select row_number() over () from input` rely on it.
- * Stages would give them other answers.
+ * A single instance reads a task's rows in file order. SQL does not promise that, but queries such as `select row_number() over () from input` rely
+ * on it, and would give different answers in stages.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Node, nodesIn, quoted } from '../../datasets/client.ts';
 
-/** Aggregates whose value depends on the order of rows, or that take the first of equal rows. */
+/** Aggregates that depend on row order, including those that break ties by it. */
 const ORDERED =
   /^(any_value|arbitrary|array_agg|arg_?(max|min).*|first|group_concat|json_group_.*|last|list|listagg|(max|min)_by|mode|string_agg)$/;
 
-/** @returns why the answer can depend on that order */
+/** @returns the reason if the result can depend on row order */
 export async function dependsOnOrder(connection: DuckDBConnection, sql: string): Promise<string | undefined> {
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
   const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: unknown };

@@ -1,4 +1,4 @@
-/** Stages give their result as Parquet, which would make doubles of long integers, and lose parts of intervals. So these are text there. */
+/** Stages return their result as Parquet, which would turn 128-bit integers into doubles and truncate intervals, so these are stored as text. */
 import { castQuery } from '../../datasets/client.ts';
 import type { ResultColumn } from '../session-contract.ts';
 
@@ -6,21 +6,21 @@ const CHANGED = /"(?:[^"]|"")*"|\b(U?HUGEINT|INTERVAL)\b/g;
 
 type Columns = readonly Pick<ResultColumn, 'name' | 'type'>[];
 
-/** The types of columns as the query gives them, and as they are stored. Also within lists and structs. */
+/** Each column's type in the query and in Parquet. Types nested in lists and structs are replaced too. */
 const typesOf = (columns: Columns) =>
   columns.map(({ name, type }) => {
     const given = String(type);
     return { name, given, stored: given.replace(CHANGED, (part, changed?: string) => (changed ? 'VARCHAR' : part)) };
   });
 
-/** The query of the last stage, with the types that Parquet can hold. */
+/** Wraps the last stage's query to cast to types that Parquet stores exactly. */
 export const toStoredTypes = (sql: string, columns: Columns): string =>
   castQuery(
     `(${sql}\n)`,
     typesOf(columns).map(({ name, given, stored }) => ({ name, from: given, to: stored })),
   ) ?? sql;
 
-/** The result with the types that the query gives. @param rows what can stand behind `from` */
+/** Casts the stored result back to the query's types. @param rows a table expression for `from` */
 export const toResultTypes = (rows: string, columns: Columns): string =>
   castQuery(
     rows,

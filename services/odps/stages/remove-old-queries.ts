@@ -2,10 +2,10 @@ import { QUERIES_DIRECTORY } from '../../fuxi/query-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { LENT_DIRECTORY } from '../core/lent-path.ts';
 
-/** Longer than any query runs, and any client lends files. */
+/** Longer than any query runs, or any client keeps uploaded files. */
 const KEPT_MS = 7 * 24 * 3_600_000;
 
-/** Deletes the plans of queries that Temporal clients have started, and what processes that died have left: plans, results and lent files. */
+/** Deletes old plans of queries started by Temporal clients, and the plans, results and uploads left by crashed processes. */
 export async function removeOldQueries(pangu: Pick<PanguClient, 'glob' | 'rm'>, nowMs: number): Promise<void> {
   for (const directory of [QUERIES_DIRECTORY, LENT_DIRECTORY])
     for (const { path, modifiedAtMs } of await pangu.glob(`${directory}/*`, { directories: true }))

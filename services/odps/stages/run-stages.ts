@@ -1,4 +1,4 @@
-/** Runs queries that are too large for this process: as stages, in a job, which the workflow `odpsQuery` starts. */
+/** Runs queries that are too large for this process as a job of stages, through the workflow `odpsQuery`. */
 import { createWriteStream } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -30,7 +30,7 @@ export interface StageServices {
 }
 
 export interface AskedQuery {
-  /** As the user wrote it. */
+  /** The query as the user wrote it. */
   text: string;
   values: readonly DuckDBValue[];
   user: string;
@@ -40,24 +40,24 @@ export interface AskedQuery {
 export type StagesSeen = (stages: StageProgress[]) => void;
 
 export interface StageRunner {
-  /** Leaves the result as `runQuery` does. Errors: FuxiError. */
+  /** Runs the query as a job, and exposes its result as RESULT, like `runQuery`. Errors: FuxiError. */
   run(query: OpenQuery, asked: AskedQuery, signal: AbortSignal): Promise<void>;
-  /** @param id of the workflow that will run it */
+  /** @param id the id of the workflow that will run the query */
   plan(query: OpenQuery, id: string, wanted: QueryDocument): Promise<PlannedQuery>;
-  /** The stages in which `run` would run it. */
+  /** Plans the stages that `run` would use, without running them. */
   describe(query: OpenQuery): Promise<CutQuery>;
 }
 
 interface JobOptions {
-  /** Of the workflow. */
+  /** The workflow id. */
   id: string;
   directory: string;
   partitions: number;
-  /** The result is read here, and not by people. */
+  /** This process reads the result back, instead of leaving it for the user. */
   isReadHere?: true;
 }
 
-/** A query that only calls functions can be small. Any other small one is here because it needs much memory. */
+/** A query with user-defined functions may really be small. Any other small query is here because it needs much memory. */
 async function partitionsOf(query: OpenQuery): Promise<number> {
   if (query.functions.length > 0) return partitionsFor(await query.bytes());
   return (await query.size()) === 'middle' ? 1 : partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN);
@@ -136,7 +136,7 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
     async run(query, asked, signal) {
       const partitions = await partitionsOf(query);
       await runJob(query, asked, partitions, signal).catch(async (error) => {
-        // Several instances each need only a part of the memory.
+        // Retry with several instances, each of which needs only part of the memory.
         if (partitions > 1 || !messageOf(error).includes('Out of Memory')) throw error;
         await runJob(query, asked, partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN), signal);
       });

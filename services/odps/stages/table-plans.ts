@@ -1,4 +1,4 @@
-/** Shares the tables of a query out to the instances of its stages. */
+/** A table's assignment to the instances of a query's stages. */
 import { compressionOf } from '../../datasets/client.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import { type Piece, shareOut } from '../core/share-out.ts';
@@ -7,18 +7,18 @@ import { bytesOf, type QueryTable, type TableSource } from '../engine/open-sourc
 
 export interface SharedTable {
   plan: QueryTablePlan;
-  /** About how many there are. */
+  /** Estimated row count. */
   rows: number;
 }
 
-/** A smaller table is read whole by each instance. That costs less than to exchange its rows. */
+/** Every instance reads a smaller table whole, which costs less than shuffling its rows. */
 const SHARED_BYTES_MIN = 16 << 20;
-/** Of text. Only the order of joins depends on it. */
+/** Assumed size of a row in a text file. Only the join order depends on it. */
 const ROW_BYTES = 100;
 
 const TEXT_PIECE_BYTES = 16 << 20;
 
-/** Text is cut where each line is a row. In CSV, a value can have line ends. */
+/** Splits a text file if each line is a row. CSV is not split, because a value can contain line breaks. */
 function piecesOfText({ format, files, sizes, reading }: TableSource, file: number): Piece[] {
   const size = sizes[file]!;
   const isWhole = format === 'csv' || reading.uncut?.includes(file) || compressionOf(files[file]!) || size === 0;
@@ -29,9 +29,9 @@ function piecesOfText({ format, files, sizes, reading }: TableSource, file: numb
   });
 }
 
-/** Of Parquet, only the row groups that the query needs are shared out. */
+/** Assigns the tables' data to instances. For Parquet, only the row groups that the query needs are assigned. */
 export function shareTables(tables: readonly QueryTable[], needed: NeededByTable, partitions: number): Map<string, SharedTable> {
-  // If each instance read even the largest table whole, all would do the same work.
+  // The largest table is always split, or all instances would do the same work.
   const largest = Math.max(0, ...tables.map(bytesOf));
   const shared = new Map<string, SharedTable>();
   for (const table of tables) {

@@ -2,11 +2,11 @@ import type { DuckDBConnection, DuckDBType, DuckDBValue } from '@duckdb/node-api
 import { quoted } from '../../datasets/client.ts';
 import { typesOfValues } from '../engine/types-of-values.ts';
 
-/** As DuckDB describes them. Quotes within texts have a backslash there, so no text of a user looks like this. */
+/** Matches a parameter in DuckDB's serialised syntax tree. Quotes in strings are escaped there, so no user's string can match. */
 const PARAMETER = /\{"class":"PARAMETER","type":"VALUE_PARAMETER","alias":"(?:[^"\\]|\\.)*","query_location":\d+,"identifier":"(\d+)"\}/g;
 const PARAMETER_LIST = /"named_param_map":\[[^\]]*\]/g;
 
-/** The same query with values where it has parameters, such as `$1`. DuckDB itself reads and writes the text. */
+/** Inlines the values of parameters such as `$1`. DuckDB itself parses and regenerates the SQL. */
 export async function withValues(
   connection: DuckDBConnection,
   sql: string,
@@ -14,7 +14,7 @@ export async function withValues(
   values: readonly DuckDBValue[],
 ): Promise<string> {
   if (values.length === 0) return sql;
-  const { DuckDBTypeId } = await import('@duckdb/node-api'); // loaded already, where there is a connection
+  const { DuckDBTypeId } = await import('@duckdb/node-api'); // already loaded, since there is a connection
   const constants = await Promise.all(
     values.map((value, i) => constantOf(connection, value, types[i]!.typeId === DuckDBTypeId.ANY ? undefined : types[i])),
   );
@@ -26,7 +26,7 @@ export async function withValues(
   return text!;
 }
 
-/** A value in DuckDB's description of a query. @param type undefined for that of the value */
+/** Serialises a value as a node of DuckDB's syntax tree. @param type undefined to use the value's own type */
 async function constantOf(connection: DuckDBConnection, value: DuckDBValue, type: DuckDBType | undefined): Promise<string> {
   const given = type ? `cast($1 as ${type})` : '$1';
   const result = await connection.runAndReadAll(

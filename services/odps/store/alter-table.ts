@@ -11,7 +11,7 @@ import type { TableRow } from './stored-table.ts';
 
 type Altered = Pick<TableRow, 'version' | 'columns' | 'pastColumns'>;
 
-/** Changes the columns of a table, as its next state. Errors: UnknownTable, and those of the alteration. */
+/** Changes a table's columns, creating a new version. Errors: UnknownTable, and those of the alteration. */
 export async function alterTable(tx: Queryable, id: string, alter: Alteration): Promise<void> {
   const { version, columns, pastColumns } = await lock(tx, id);
   const next = alter(
@@ -26,7 +26,7 @@ export async function alterTable(tx: Queryable, id: string, alter: Alteration): 
   await addState(tx, id, until, 'alter');
 }
 
-/** Sets the comment of a table or view, or of a column of it. */
+/** Sets the comment of a table, view or column. */
 export async function commentOn(
   tx: Queryable,
   id: string,
@@ -44,7 +44,7 @@ export function withComment(columns: readonly TableColumn[], commented: TableCol
   return columns.map((each) => (each === commented ? { ...column, ...(text === null ? {} : { comment: text }) } : each));
 }
 
-/** Its files go with it. Errors: TableExists. */
+/** Renames a table; its files stay attached. Errors: TableExists. */
 export async function renameTable(tx: Queryable, id: string, to: string): Promise<void> {
   await lock(tx, id);
   await holdSchemaOf(tx, to);
