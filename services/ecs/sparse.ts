@@ -1,4 +1,4 @@
-/** Most of a disk is zeros. Copies leave them out, in Pangu and in local files. */
+/** Sparse copies of disks: blocks of zeros, which make up most of a disk, are skipped in Pangu and in local files. */
 import type { FileHandle } from 'node:fs/promises';
 
 /** Smaller blocks would find more zeros, but need more writes. */
@@ -11,7 +11,7 @@ export interface CopyOptions {
   signal?: AbortSignal;
 }
 
-/** The parts of `bytes` between its blocks of zeros. */
+/** The runs of non-zero blocks in `bytes`. */
 export function dataRuns(bytes: Buffer): { at: number; data: Buffer }[] {
   const runs: { at: number; end: number }[] = [];
   for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
@@ -24,7 +24,7 @@ export function dataRuns(bytes: Buffer): { at: number; data: Buffer }[] {
   return runs.map(({ at, end }) => ({ at, data: bytes.subarray(at, end) }));
 }
 
-/** Writes to a part of a file that was not written before. The caller sets the length of the file. */
+/** Writes only the non-zero blocks, so the range must not have been written before. The caller sets the file's length. */
 export async function writeSparse(file: FileHandle, position: number, bytes: Buffer): Promise<void> {
   for (const { at, data } of dataRuns(bytes))
     for (let done = 0; done < data.length; ) done += (await file.write(data, done, data.length - done, position + at + done)).bytesWritten;

@@ -1,4 +1,4 @@
-/** The ssh keys of a machine, and how to log in with them. */
+/** The ssh keys of a guest, stored in Nuwa, and the ssh options to log in with them. */
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unless } from '../base/errors.ts';
@@ -7,13 +7,13 @@ import type { NuwaClient } from '../nuwa/contract.ts';
 import { keysPath } from './contract.ts';
 import { type KeyPair, LOGIN_KEY_COMMENT, type MachineKeys } from './core/first-boot.ts';
 
-/** Undefined until its first keeper has made them. */
+/** Undefined until the guest's first keeper has generated the keys. */
 export async function readKeys(nuwa: NuwaClient, id: string): Promise<MachineKeys | undefined> {
   const node = await nuwa.get(keysPath(id)).catch(unless('NoNode'));
   return node && (JSON.parse(Buffer.from(node.value).toString()) as MachineKeys);
 }
 
-/** `directory`: one that only we can read. */
+/** Returns the guest's keys, generating them if needed. `directory` is for temporary files and must be private. */
 export async function ensureKeys(nuwa: NuwaClient, id: string, directory: string): Promise<MachineKeys> {
   const found = await readKeys(nuwa, id);
   if (found) return found;
@@ -30,7 +30,7 @@ async function makePair(directory: string, comment: string): Promise<KeyPair> {
   return pair;
 }
 
-/** Writes the login key and the host key into a directory that only we can read. @returns the options for ssh, which accept only this machine */
+/** Writes the login key and the host key into a private directory. @returns ssh options that trust only this guest's host key */
 export async function sshOptions({ host, login }: MachineKeys, directory: string): Promise<string[]> {
   const [identity, knownHosts] = [join(directory, 'login'), join(directory, 'known_hosts')];
   await writeFile(identity, login.private, { mode: 0o600 });
@@ -38,7 +38,7 @@ export async function sshOptions({ host, login }: MachineKeys, directory: string
   const options = [
     ...[`IdentityFile="${identity}"`, 'IdentitiesOnly=yes', 'User=root', 'ControlPath=none', 'LogLevel=ERROR'],
     ...[`UserKnownHostsFile="${knownHosts}"`, 'HostKeyAlias=machine', 'StrictHostKeyChecking=yes', 'UpdateHostKeys=no'],
-    // The default takes 0.1 s on each side, and seconds under emulation.
+    // The default key exchange takes 0.1 s on each side, and seconds under emulation.
     'KexAlgorithms=^curve25519-sha256',
   ];
   return options.flatMap((option) => ['-o', option]);

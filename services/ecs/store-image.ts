@@ -1,4 +1,4 @@
-/** An image appears by a clone, which is atomic and never replaces a file. */
+/** Creates images. An image is published by a Pangu clone, which is atomic and never replaces a file. */
 import { open } from 'node:fs/promises';
 import { hasCode, unless } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
@@ -8,7 +8,7 @@ import { DISK_BYTES_MAX, DISK_CHUNK_BYTES, EcsError, imagePath, MIB } from './co
 import { describeImage, findLayout, type Image } from './images.ts';
 import { type CopyOptions, dataRuns } from './sparse.ts';
 
-/** Makes an image of a local file with a raw disk. Errors: BadImage, ImageExists. */
+/** Creates an image from a local raw disk file. Errors: BadImage, ImageExists. */
 export async function storeImage(pangu: PanguClient, name: string, file: string, { onProgress, signal }: CopyOptions = {}): Promise<Image> {
   await using local = await open(file);
   const read = async (position: number, into: Buffer): Promise<Buffer> =>
@@ -42,7 +42,7 @@ export async function storeImage(pangu: PanguClient, name: string, file: string,
   }
 }
 
-/** Makes an image of a disk in Pangu without copying data. Errors: ImageExists. */
+/** Creates an image from a disk in Pangu, without copying data. Errors: ImageExists. */
 export async function cloneImage(pangu: PanguClient, name: string, disk: string | PanguFile): Promise<Image> {
   const stat = await pangu.clone(disk, imagePath(name), { parents: true }).catch((error) => {
     throw hasCode(error, 'EEXIST') ? imageExists(name) : error;
@@ -50,7 +50,7 @@ export async function cloneImage(pangu: PanguClient, name: string, disk: string 
   return describeImage(pangu, stat);
 }
 
-/** For a refusal before long work. */
+/** Lets a caller fail early, before a long build or upload. */
 export async function checkNameIsFree(pangu: PanguClient, name: string): Promise<void> {
   if (await pangu.stat(imagePath(name)).catch(unless('ENOENT'))) throw imageExists(name);
 }

@@ -1,4 +1,4 @@
-/** The documents of the workflows for machines, and what these answer. */
+/** Input documents and results of the ECS workflows. The field `machine` is the name of a guest (a VM or a container). */
 import { z } from 'zod';
 import { groupNameSchema } from '../fuxi/groups-contract.ts';
 import { diskName, KINDS, machineName, NODES, OUTSIDE, portNumber, sizeFields } from './contract.ts';
@@ -17,17 +17,17 @@ export const publicKey = z
     'must be a public ssh key, such as "ssh-ed25519 AAAA…"',
   );
 
-/** With `from`, what is not given is as in that machine. Its rules are not copied. */
+/** With `from`, omitted fields default to those of the source guest. Its firewall rules are not copied. */
 export const createSchema = z
   .strictObject({
     ...common,
     ...size,
     image: diskName.optional(),
     from: z.strictObject({ machine: machineName, snapshot: diskName.optional() }).optional(),
-    /** @default the best that a node can run */
+    /** @default the best kind that a node can run */
     kind: z.enum(KINDS).optional(),
     keys: z.array(publicKey).max(20).default([]),
-    /** Makes a group: the machines `<machine>-1` and so on. */
+    /** Creates a group of this many guests, named `<machine>-1` and so on. */
     count: z.int().min(1, `must be 1 to ${COUNT_MAX}`).max(COUNT_MAX, `must be 1 to ${COUNT_MAX}`).optional(),
     quotaGroup: groupNameSchema.optional(),
   })
@@ -47,16 +47,16 @@ export const namesOf = ({ machine, count }: Pick<Create, 'machine' | 'count'>): 
 export const plainSchema = z.strictObject(common);
 /** `force`: cuts the power, so the guest loses what it has not synced. */
 export const stopSchema = z.strictObject({ ...common, force: z.boolean().default(false) });
-/** `restart`: shut the guest down, and boot it on the other node. */
+/** `restart`: shut the guest down and boot it on the other node, instead of a live migration. */
 export const migrateSchema = z.strictObject({ ...common, to: z.string().min(1).optional(), restart: z.boolean().default(false) });
-/** `restart`: allows the restart that other processors or memory need. */
+/** `restart`: allows the restart that a change of CPU or memory needs. */
 export const resizeSchema = z.strictObject({ ...common, ...size, restart: z.boolean().default(false) });
-/** Without a name, the snapshot is named by its time. */
+/** Without a name, the snapshot is named after its timestamp. */
 export const snapshotSchema = z
   .strictObject({ ...common, snapshot: diskName.optional(), remove: z.boolean().default(false) })
   .refine(({ snapshot, remove }) => !remove || snapshot !== undefined, { path: ['remove'], message: 'needs the name of a snapshot' });
 
-/** `from` may reach a port of the machine, or the machine may reach a port in the network `to`. */
+/** A firewall rule: either `from` may reach a port of the guest, or the guest may reach a port in the network `to`. */
 export const ruleSchema = z
   .strictObject({
     ...common,
@@ -68,7 +68,7 @@ export const ruleSchema = z
       .refine(isNetwork, 'must be an IPv4 address, or a range such as 10.1.0.0/16')
       .refine((to) => !isNetwork(to) || !contains(MACHINE_NETWORK, to), 'is an address of machines; name the machine or its group')
       .optional(),
-    /** With `from: "outside"`. @default a free one */
+    /** Only with `from: "outside"`. @default a free port */
     routerPort: z.int().min(1_024, 'must be 1024 to 65535').max(65_535, 'must be 1024 to 65535').optional(),
   })
   .refine(({ from, to }) => (from === undefined) !== (to === undefined), { path: ['from'], message: 'or "to" is needed, not both' })
@@ -85,7 +85,7 @@ export type DocumentSchema<Document> = z.ZodType<Document>;
 export interface MachineProgress {
   machine: string;
   phase: 'running' | 'done' | 'failed' | 'cancelled';
-  /** What it has done. The last one is under way. */
+  /** The steps so far. The last one is in progress. */
   steps: string[];
   startedAtMs: number;
   finishedAtMs?: number;
@@ -94,13 +94,13 @@ export interface MachineProgress {
 /** What each workflow returns. */
 export interface MachineResult {
   machine: string;
-  /** What has happened, for people. */
+  /** Human-readable outcome. */
   summary: string;
   /** The name of a new snapshot. */
   snapshot?: string;
 }
 
-/** The workflows of a machine have one id, so that the Web UI lists its history. */
+/** All workflows of a guest share one id, so that the Web UI lists the guest's history. */
 export const machineWorkflowId = (name: string): string => `ecs-${name}`;
-/** The workflow that workers start by themselves. */
+/** The maintenance workflow (failover, evacuation, cleanup), which workers start automatically. */
 export const CARE_WORKFLOW = 'ecsCare';

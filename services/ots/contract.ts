@@ -3,12 +3,12 @@ import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, method } from '../kuafu/contract.ts';
 
 /**
- * Tables that programs reach by key. Programs speak DynamoDB's protocol over HTTP; Feitian's own commands make the same calls through Kuafu. Rights are on
- * `ots://<cluster>/<table>`.
+ * OTS is a key-value table store. Programs speak DynamoDB's protocol over HTTP; Feitian's own commands make the same calls through Kuafu. Rights are
+ * on `ots://<cluster>/<table>`.
  */
 export const OTS_SERVICE = 'ots';
 
-/** One attribute. Exactly one field is set. Numbers are in plain notation, bytes in base64, and sets sorted, so equal values have equal fields. */
+/** An attribute value, with exactly one field set. It is canonical: numbers in plain notation, bytes in base64, sets sorted. */
 export interface Value {
   readonly S?: string;
   readonly N?: string;
@@ -22,12 +22,12 @@ export interface Value {
   readonly M?: Item;
 }
 
-/** Any text can be the name of an attribute, also `__proto__` and `constructor`. So read it with `attribute` of core/value.ts, and never assign to it. */
+/** Any string can name an attribute, even `__proto__`. So read attributes with `attribute` of core/value.ts, and never assign to an item. */
 export interface Item {
   readonly [name: string]: Value;
 }
 
-/** The names are DynamoDB's, because clients look at them. */
+/** DynamoDB's error names, because clients match on them. */
 export const OTS_CODES = [
   'AccessDeniedException',
   'ConditionalCheckFailedException',
@@ -61,16 +61,16 @@ export const OTS_CODES = [
 ] as const;
 export type OtsCode = (typeof OTS_CODES)[number];
 
-/** `details` are further fields of the answer, such as `CancellationReasons`. */
+/** `details` are extra fields of the response, such as `CancellationReasons`. */
 export class OtsError extends FeitianError<OtsCode> {
   static readonly codes = OTS_CODES;
-  /** Also of subclasses, because Kuafu knows errors by their names. */
+  /** Subclasses keep this name, because Kuafu identifies errors by name. */
   override readonly name = 'OtsError';
 }
 
 const perSecond = z.int().min(1).max(1_000_000_000).nullable();
 
-/** How many reads and writes a second each front accepts for a table, or from an access key. Null: any number. */
+/** Rate limit of a table or an access key: reads and writes per second, on each frontend. Null means unlimited. */
 export const limitSchema = z.object({ kind: z.enum(['table', 'key']), name: z.string().min(1), reads: perSecond, writes: perSecond });
 export type Limit = z.output<typeof limitSchema>;
 
@@ -85,7 +85,7 @@ export const otsService = defineService(OTS_SERVICE, {
     }),
     /** Needs `admin` on the table, or on all tables for a key. Errors: AccessDeniedException, ResourceNotFoundException. */
     setLimit: idempotentMethod({ request: limitSchema, access: 'identified' }),
-    /** Those that the caller could set. */
+    /** Lists the limits that the caller is allowed to set. */
     limits: idempotentMethod({ response: z.object({ limits: z.array(limitSchema) }), access: 'identified' }),
   },
 });

@@ -7,15 +7,15 @@ import type { TableArchive } from './restore/archive.ts';
 import type { Replays } from './restore/replays.ts';
 import type { Store } from './store/open-store.ts';
 
-/** What one process of the role `ots` works with. */
+/** The dependencies of one frontend: a stateless process of the role `ots`. */
 export interface Front {
   readonly cluster: string;
-  /** The tables can move to another database. So take this anew for each call, step or round. */
+  /** Read this again for each call, step or round, because the tables can move to another database. */
   readonly store: Store;
   readonly limits: RequestLimits;
   readonly log: Logger;
   nowMs(): number;
-  /** Has the background work look at once for what is to do: after a change of a table, or a new task. */
+  /** Wakes the background loops, after a table has changed or a task was created. */
   wakeWork(): void;
   /** Only exports, imports and restores need other services. */
   readonly kuafu: KuafuClient;
@@ -23,7 +23,7 @@ export interface Front {
   pangu(): Promise<PanguClient>;
   /** For temporary files. */
   readonly dataDir: string;
-  /** Of the database that has the tables, if it is archived. Without these two, the front restores nothing. */
+  /** The WAL archive of the tables' database, if it has one. Restores need both this and `replays`. */
   archive?(): Promise<TableArchive | undefined>;
   readonly replays?: Replays;
 }

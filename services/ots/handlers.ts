@@ -6,7 +6,7 @@ import type { Call } from './ops/call.ts';
 import { answerCall } from './ops/calls.ts';
 import { listLimits, setLimit } from './ops/limits.ts';
 
-/** The calls that come through Kuafu, from holders of tokens. */
+/** Handlers for calls that arrive through Kuafu, authenticated by a token. */
 export function otsHandlers(front: Front): ServiceHandlers<typeof otsService> {
   const callOf = (action: string, { caller }: CallContext): Call => ({
     ...front,

@@ -17,10 +17,10 @@ export interface Machine {
   /** Where the cluster's own database is archived, if it is. */
   ownArchive(): { directory: string; keepMs: number } | undefined;
   /**
-   * Replays an archive in a Postgres that only this process can reach. Closing it removes its files, and so does a failure. Errors: those of the archive,
-   * ProgramMissing, the reason of the signal.
+   * Replays an archive in a private Postgres. Closing it removes its files, and so does a failure. Errors: those of the archive, ProgramMissing, the
+   * signal's reason.
    */
   openPast(request: PastRequest): Promise<OpenDatabase>;
-  /** Brings the schema `ots` of a database of RDS up to date. @returns false if it has none, and may not get one */
+  /** Migrates the schema `ots` in an RDS database. @returns false if the schema is missing and `mayCreate` is false */
   migrate(url: string, options: { mayCreate: boolean }): Promise<boolean>;
 }

@@ -13,7 +13,7 @@ export const OTS = {
   failingAlert: 'TablesFailing',
 } as const satisfies ClientService;
 
-/** A condition that does not hold, a request that is not valid and one beyond a limit all have status 4xx. Every front reports the same gauges. */
+/** Failed conditions, invalid requests and throttled requests all have status 4xx. Every frontend reports the same gauges. */
 export const OTS_METRICS = {
   ...clientServiceMetrics(OTS),
   limited: counter(

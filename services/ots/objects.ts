@@ -1,4 +1,4 @@
-/** How a front reaches object storage. It may read and write all objects, so calls must check the rights of their callers first. */
+/** A frontend's client for object storage. It may read and write all objects, so operations must check their caller's rights first. */
 import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import { OSS_SERVICE } from '../oss/contract.ts';
 import { ossFilesService } from '../oss/files-contract.ts';
@@ -16,7 +16,7 @@ export function objectsOf({ kuafu, cluster }: Pick<Front, 'kuafu' | 'cluster'>):
   return clients.get(kuafu)!;
 }
 
-/** By key. Errors: NoSuchBucket. */
+/** Lists objects in key order. Errors: NoSuchBucket. */
 export async function* listObjects(objects: Objects, { bucket, prefix }: ObjectPlace, after?: string): AsyncGenerator<SourceFile> {
   let from = after;
   do {

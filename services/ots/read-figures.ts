@@ -9,11 +9,11 @@ import { findExpired } from './store/expire.ts';
 import { openTasks } from './store/tasks.ts';
 import { tasks } from './tables.ts';
 
-/** The gauges of metrics.ts. */
+/** The gauges of metrics.ts that are read from the database. */
 export const FIGURES = ['contents', 'bytes', 'unfilled', 'expiredAt', 'openTasks'] as const;
 export type Figures = Record<(typeof FIGURES)[number], Sample[]>;
 
-/** Takes three statements, and one more for each table with a time to live. */
+/** Runs three statements, and one more for each table with a TTL. */
 export async function readFigures(db: Queryable, nowMs: number): Promise<Figures> {
   const tables = await listTables(db);
   const usages = await rows<Usage & { id: number }>(

@@ -4,10 +4,10 @@ import { type Limit, OtsError } from './contract.ts';
 import { RequestBudget } from './core/request-budget.ts';
 import { limits } from './tables.ts';
 
-/** A changed limit holds on every front within this time. */
+/** Cache TTL: a changed limit takes effect on every frontend within this time. */
 const FRESH_MS = 5_000;
 
-/** The limits on requests, by table and by access key. Each front counts by itself. */
+/** Rate limits by table and by access key. Each frontend counts separately. */
 export class RequestLimits {
   readonly #db: Queryable;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -21,11 +21,11 @@ export class RequestLimits {
     this.#onRefusal = onRefusal;
   }
 
-  /** Clients wait and try again after both errors. Errors: RequestLimitExceeded, ProvisionedThroughputExceededException. */
+  /** Clients back off and retry after both errors. Errors: RequestLimitExceeded, ProvisionedThroughputExceededException. */
   async admit(right: 'read' | 'write', count: number, tableName: string, accessKeyId: string | undefined): Promise<void> {
     const all = await this.#present();
     if (all.size === 0) return;
-    // The key comes first, so that requests beyond its limit take nothing from other users of the table.
+    // The key is checked first, so that its throttled requests do not use up the table's budget.
     for (const id of [`key ${accessKeyId ?? ''}`, `table ${tableName}`]) {
       const limit = all.get(id);
       const perSecond = limit?.[`${right}s`];
@@ -39,7 +39,7 @@ export class RequestLimits {
     }
   }
 
-  /** The next request reads the limits again. */
+  /** Invalidates the cached limits. */
   forget(): void {
     this.#read = undefined;
   }

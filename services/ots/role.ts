@@ -11,7 +11,7 @@ export const otsRole = {
   rights: (at) => [
     // Exports and imports are objects, whose bytes are in Pangu.
     { resource: at('pangu'), operations: ['read', 'write'] },
-    // The key from which the secrets of access keys are made.
+    // The key from which the secrets of access keys are derived.
     { resource: at('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
   endpoint: {

@@ -1,4 +1,4 @@
-/** Sends whole tables to SQL. Each call is one transaction, which keeps a connection for as long as its caller reads. */
+/** Streams whole tables to SQL queries. Each call is one transaction, which holds a connection for as long as its caller reads. */
 import { sql } from 'drizzle-orm';
 import { isDatabaseAway, type Queryable, rows } from '../base/database.ts';
 import { Slots } from '../base/slots.ts';
@@ -11,9 +11,9 @@ import { integers } from './store/columns.ts';
 import { WHOLE } from './store/keys.ts';
 import { readAll } from './store/read.ts';
 
-/** Further readers wait. So most connections, and most time of the process, are left for calls on items. */
+/** Further readers wait, which leaves most connections and CPU time for calls on items. */
 const READERS_MAX = 2;
-/** A caller that takes no message for this long loses its place. */
+/** A caller that reads no message for this long loses its slot. */
 const STALL_MS = 30_000;
 const MESSAGE_BYTES = 2 ** 20;
 
@@ -26,7 +26,7 @@ export function rowsHandlers(front: Pick<Front, 'store'>, stallMs = STALL_MS): H
     async list() {
       const { db } = front.store;
       const tables = (await listTables(db).catch(explain)).filter(({ isCreating }) => !isCreating);
-      // This fails if the tables have moved to another database.
+      // Throws if the tables have moved to another database.
       if (tables.length === 0) await front.store.findTable('').catch(explain);
       return { tables: await summarize(db, tables).catch(explain) };
     },
@@ -36,7 +36,7 @@ export function rowsHandlers(front: Pick<Front, 'store'>, stallMs = STALL_MS): H
         await front.store.db
           .transaction(async (tx) => {
             await tx.execute(sql`set transaction isolation level repeatable read, read only`);
-            // The usual limit is for writers, which hold locks.
+            // The default timeout is meant for writers, which hold locks.
             await tx.execute(sql`select set_config('idle_in_transaction_session_timeout', ${String(2 * STALL_MS)}, true)`);
             await sendTables(tx, names, (body, bytes) => within(stallMs, send(body, bytes)));
           })

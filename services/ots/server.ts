@@ -24,7 +24,7 @@ import { watchFront } from './watch-front.ts';
 import { workHandlers } from './work/handlers.ts';
 import { otsWorkService } from './work-contract.ts';
 
-/** Between two rounds of background work. So an item stays about this long after its time to live. */
+/** Interval of the background work. So an item stays about this long after its TTL. */
 const ROUND_MS = 60_000;
 
 /** Starts the role `ots`. All state is in Postgres, so any number of processes can run. */

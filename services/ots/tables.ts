@@ -14,14 +14,14 @@ import {
 } from 'drizzle-orm/pg-core';
 
 /**
- * The database tables of OTS. Items and definitions are JSON in `text`, because `jsonb` cannot hold NUL. Invariants:
+ * The Postgres tables of OTS. Items and definitions are JSON in `text`, because `jsonb` cannot hold NUL. Invariants:
  *
- *  1. An item, its entries, its stream record and `usage` change in one transaction, which has locked the item.
- *  2. Such a transaction holds the shared lock of its table (store/catalogue.ts), and a change of the definition holds it alone. So a writer knows every index.
- *  3. Each entry belongs to the present state of its item. An index that is filled has an entry for every item with its key.
- *  4. The sum of `usage` over its slots is the number and size of the items (index 0), or of the entries of an index.
- *  5. A stream has all records behind the number `trimmed` and up to `last`. Their numbers grow in the order in which their transactions committed.
- *  6. Items and entries of tables and indexes that were deleted are in `leftovers`, until the last of them is removed.
+ * 1. An item, its index entries, its stream record and `usage` change in one transaction, which has locked the item.
+ * 2. That transaction holds its table's shared lock (store/catalogue.ts); a definition change takes it exclusively. So a writer sees every index.
+ * 3. Each entry matches the current state of its item. A backfilled index has an entry for every item that has its key.
+ * 4. The sum of `usage` over its slots is the count and size of the items (index 0), or of an index's entries.
+ * 5. A stream has all records after the sequence number `trimmed` and up to `last`. Sequence numbers increase in commit order.
+ * 6. A deleted table or index is listed in `leftovers` until all its items or entries are removed.
  */
 export const ots = pgSchema('ots');
 
@@ -49,14 +49,14 @@ export const items = ots.table(
   (table) => [primaryKey({ columns: [table.tableId, table.key] })],
 );
 
-/** They only point to their items. `bytes` is the size of what the index shows. */
+/** Entries of secondary indexes. They only point to their items; `bytes` is the size of the projected item. */
 export const entries = ots.table(
   'entries',
   { ...ofIndex(), key: bytes('key').notNull(), itemKey: bytes('item_key').notNull(), bytes: integer('bytes').notNull() },
   (table) => [primaryKey({ columns: [table.tableId, table.indexId, table.key] })],
 );
 
-/** Each transaction adds to one of several slots, so that writers seldom wait for each other. */
+/** Sharded counters: each transaction adds to one of several slots, so that writers rarely wait for each other. */
 export const usage = ots.table(
   'usage',
   { ...ofIndex(), slot: smallint('slot').notNull(), items: count('items').notNull(), bytes: count('bytes').notNull() },
@@ -65,7 +65,7 @@ export const usage = ots.table(
 
 export const leftovers = ots.table('leftovers', ofIndex(), (table) => [primaryKey({ columns: [table.tableId, table.indexId] })]);
 
-/** A stream can be read for a day after it has ended, even if its table is gone. */
+/** A stream can be read for a day after it has ended, even if its table was deleted. */
 export const streams = ots.table(
   'streams',
   {
@@ -109,14 +109,14 @@ export const limits = ots.table(
   (table) => [primaryKey({ columns: [table.kind, table.name] })],
 );
 
-/** Exports, imports and restores. Each that has not ended has a workflow. */
+/** Exports, imports and restores. Each unfinished one has a workflow. */
 export const tasks = ots.table('tasks', {
   id: text('id').primaryKey(),
   kind: text('kind', { enum: ['export', 'import', 'restore'] }).notNull(),
-  /** JSON: what was asked for, and what is done. Each kind has its own fields. */
+  /** JSON with the request and the progress. Each kind has its own fields. */
   state: text('state').notNull(),
   createdAt: time('created_at').notNull().defaultNow(),
   endedAt: time('ended_at'),
-  /** Why it ended without success. */
+  /** Why the task failed, if it did. */
   failure: text('failure'),
 });

@@ -9,7 +9,7 @@ import { OTS_METRICS } from './metrics.ts';
 import { FIGURES, type Figures, readFigures } from './read-figures.ts';
 import type { Store } from './store/open-store.ts';
 
-/** A scrape waits this long for Postgres. Then it goes without the figures of tables, because those of requests matter most when Postgres hangs. */
+/** How long a scrape waits for Postgres. It then omits the table gauges, because the request metrics matter most when Postgres hangs. */
 const WAIT_MS = 2_000;
 
 export interface WatchedFront {
@@ -18,10 +18,10 @@ export interface WatchedFront {
   stop(): void;
 }
 
-/** Reports the metrics of a front. Those of tables are read from the database at each scrape, and are missing while it is away. */
+/** Reports a frontend's metrics. Table gauges are read from the database at each scrape, and are missing while it is unavailable. */
 export function watchFront(store: Pick<Store, 'db'>, log: Logger, registry: Registry = processRegistry): WatchedFront {
   const metrics = createMetrics(OTS_METRICS, registry);
-  /** All gauges of a scrape share it, and so do later scrapes while it hangs. */
+  /** The read in flight, shared by all gauges of a scrape, and by later scrapes while it hangs. */
   let reading: Promise<Figures | undefined> | undefined;
   const read = async (): Promise<Figures | undefined> => {
     try {

@@ -6,8 +6,8 @@ import { wholeOf } from '../kuafu/resource-contract.ts';
 import { carriedSchema, workStepSchema } from '../roles/steps-contract.ts';
 
 /**
- * Long work on tables, as workflows that can be watched, slowed down and paused. A front starts them when a call has asked for one, or when items are due. It also
- * does each *step*, which takes about a second. What a step has done stays done.
+ * Long-running work on tables, as workflows that can be watched, throttled and paused. A frontend starts one after a call, or when items expire.
+ * Frontends also execute each *step*, which takes about a second and is never rolled back.
  */
 export const OTS_WORKFLOWS = {
   addIndex: 'otsAddIndex',
@@ -26,9 +26,9 @@ const rate = z.int().min(1).max(ITEMS_PER_SECOND_MAX);
 export const otsWorkSchema = z.strictObject({
   user: z.string().min(1).max(100).default('default'),
   itemsPerSecond: rate.optional(),
-  /** For `addIndex`, which fills all new indexes of this table, and for `expire`. */
+  /** The table of an `addIndex` workflow, which backfills all its new indexes, or of an `expire` workflow. */
   table: z.string().min(1).optional(),
-  /** For the others: the id of the record that the call has made, such as `ExportTableToPointInTime`. */
+  /** For the other kinds: the id of the task that a call such as `ExportTableToPointInTime` has created. */
   task: z.string().min(1).optional(),
   carried: carriedSchema.optional(),
 });
@@ -46,14 +46,14 @@ export function parseOtsWork(kind: OtsWorkKind, document: unknown): { ok: true; 
 /** @param subject the table or the task. Only one workflow of a kind runs for it at a time. */
 export const otsWorkflowId = (kind: OtsWorkKind, subject: string): string => `ots-${kind === 'addIndex' ? 'add-index' : kind}-${subject}`;
 
-/** How a front starts workflows. */
+/** How a frontend starts workflows. */
 export interface OtsWorkPort {
   /** Does nothing if this work is running. */
   startOtsWork(kind: OtsWorkKind, document: OtsWorkDocument): Promise<void>;
 }
 
 export class OtsWorkError extends FeitianError<'WorkFailed'> {
-  /** Another try would not help. The message says what a person can do. */
+  /** A retry would not help. The message says what the user can do. */
   static readonly codes = ['WorkFailed'] as const;
 }
 
@@ -66,19 +66,19 @@ const stepRequest = z.object({
 });
 export type OtsStepRequest = z.output<typeof stepRequest>;
 
-/** Workers call with their rights in Pangu. So their tokens need no new kind of resource, which processes of an earlier version would refuse during an upgrade. */
+/** Workers are authorized by their Pangu rights, so their tokens need no new kind of resource, which older processes would reject in an upgrade. */
 const OF_WORKERS = { operation: 'admin', on: wholeOf('pangu') };
 
 export const otsWorkService = defineService('ots-work', {
   errors: OtsWorkError,
   methods: {
-    /** The objects of the answer are items. Errors: WorkFailed. */
+    /** Runs one step. `objects` in the response counts items. Errors: WorkFailed. */
     step: idempotentMethod({
       request: stepRequest,
       response: workStepSchema,
       access: OF_WORKERS,
     }),
-    /** Records that a task has failed or was cancelled, and removes what it has left half done. */
+    /** Records that a task has failed or was cancelled, and removes its partial results. */
     abandon: idempotentMethod({
       request: z.object({ kind, task: z.string(), reason: z.string(), isCancelled: z.boolean() }),
       access: OF_WORKERS,

@@ -4,7 +4,7 @@ import { findExpired } from '../store/expire.ts';
 import { openTasks } from '../store/tasks.ts';
 import type { OtsWorkDocument, OtsWorkKind, OtsWorkPort } from '../work-contract.ts';
 
-/** Starts the workflows that the database calls for. So none is forgotten if a front dies after a call, or if Temporal is away. All fronts do this. */
+/** Starts a workflow for all pending work in the database, so none is lost if a frontend dies or Temporal is down. Every frontend does this. */
 export async function startWantedWork({ store: { db }, nowMs }: Front, workflows: () => Promise<OtsWorkPort>): Promise<void> {
   const start = async (kind: OtsWorkKind, subject: OtsWorkDocument): Promise<void> =>
     (await workflows()).startOtsWork(kind, { user: 'ots', ...subject });

@@ -1,4 +1,4 @@
-/** Units of capacity, as DynamoDB would charge them. They are only reported, for programs that ask. */
+/** Capacity units, as DynamoDB would charge them. They are reported to clients that ask, but not enforced. */
 import type { Item } from '../contract.ts';
 import { type Index, keyNames, shownBy, type Table, visibleIndexes } from './table.ts';
 import { isSameItem, itemBytes, pick } from './value.ts';
@@ -31,7 +31,7 @@ export function writeCharges(table: Table, before: Item | undefined, after: Item
   return charges;
 }
 
-/** One entry for each table, or undefined if the client has not asked. Transactions also name the `kind` of their units. */
+/** The `ConsumedCapacity` of each table; undefined if not requested. Transactions also report the `kind` of their units. */
 export function consumedCapacity(mode: CapacityMode | undefined, charges: () => Charge[], kind?: 'Read' | 'Write'): object[] | undefined {
   if (mode === undefined || mode === 'NONE') return undefined;
   const total = (some: Charge[]): object => {

@@ -1,4 +1,4 @@
-/** Whether keys and items fit the keys of their table. */
+/** Validates keys and items against the key schema of their table. */
 import { type Item, OtsError, type Value } from '../contract.ts';
 import { invalid, invalidParameter } from './errors.ts';
 import {
@@ -16,7 +16,7 @@ import { attribute, isEqual, typeOf, valueBytes } from './value.ts';
 export const WRONG_KEY = 'The provided key element does not match the schema';
 const NOT_VALID = 'One or more parameter values are not valid.';
 
-/** Unlike other problems with a key, this refuses a transaction as a whole. */
+/** An empty key value. Unlike other key errors, it rejects a transaction as a whole. */
 export class EmptyKey extends OtsError {
   constructor(message: string) {
     super('ValidationException', `${NOT_VALID} ${message}`);
@@ -33,7 +33,7 @@ export function checkNotEmpty({ name, type }: KeyAttribute, value: Value): void 
 export const hasTypes = (item: Item, attributes: readonly KeyAttribute[]): boolean =>
   attributes.every(({ name, type }) => attribute(item, name)?.[type] !== undefined);
 
-/** For the `Key` of a request, which has nothing else. */
+/** Validates the `Key` of a request, which must have no other attributes. */
 export function checkKey(table: Definition, key: Item): void {
   if (Object.keys(key).length !== keyAttributes(table).length) throw invalid(WRONG_KEY);
   checkKeyIn(table, key);
@@ -49,7 +49,7 @@ export function checkKeyIn(table: Definition, item: Item): void {
     throw invalidParameter(`Aggregated size of all range keys has exceeded the size limit of ${SORT_KEY_BYTES_MAX} bytes`);
 }
 
-/** For an item that is put. */
+/** Validates the table keys and index keys of an item to put. */
 export function checkItem(table: Definition, item: Item): void {
   for (const { name, type } of keyAttributes(table)) {
     const value = attribute(item, name);
@@ -60,7 +60,7 @@ export function checkItem(table: Definition, item: Item): void {
   checkIndexKeys(table, item);
 }
 
-/** `before` is given for an update. Attributes that it leaves alone are not checked, because they may be older than the index. */
+/** Pass `before` for an update. Unchanged attributes are not checked, because they may predate the index. */
 export function checkIndexKeys(table: Definition, item: Item, before?: Item): void {
   for (const index of visibleIndexes(table).sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const isChanged = ({ name }: KeyAttribute): boolean => Object.hasOwn(item, name) && !isEqual(item[name], attribute(before, name));

@@ -1,13 +1,13 @@
-/** A table as clients see it. */
+/** Builds the `TableDescription` that clients see. */
 import type { Index, KeyAttribute, KeySchema, Table, Throughput } from './table.ts';
 
-/** Of a table or an index. */
+/** Item count and size of a table or an index. */
 export interface Usage {
   readonly items: number;
   readonly bytes: number;
 }
 
-/** By the id of the index; 0 is the table itself. */
+/** Usage by index id; 0 is the table itself. */
 export type Usages = ReadonlyMap<number, Usage>;
 
 export const REGION = 'local';
@@ -24,7 +24,7 @@ export const describeKeys = ({ partition, sort }: KeySchema): object[] => [
 export const describeAttributes = (attributes: readonly KeyAttribute[]): object[] =>
   attributes.map(({ name, type }) => ({ AttributeName: name, AttributeType: type }));
 
-/** The fields with the global and the local indexes. A list that would be empty is left out. */
+/** The fields `GlobalSecondaryIndexes` and `LocalSecondaryIndexes`. An empty list is omitted. */
 export function describeIndexes(indexes: readonly Index[], describe: (index: Index) => object): object {
   const listOf = (kind: Index['kind']): object[] | undefined => {
     const some = indexes.filter((index) => index.kind === kind);

@@ -1,4 +1,4 @@
-/** Refusals of requests. Programs and their tests look at the texts, so these are DynamoDB's own, including its misspellings. */
+/** Errors for rejected requests. Clients and their tests match on the messages, so these are DynamoDB's own, including its misspellings. */
 import { OtsError } from '../contract.ts';
 
 export const invalid = (message: string): OtsError => new OtsError('ValidationException', message);
@@ -13,7 +13,7 @@ export const isInvalid = (error: unknown): error is OtsError => error instanceof
 export const notFound = (what?: string): OtsError =>
   new OtsError('ResourceNotFoundException', `Requested resource not found${what === undefined ? '' : `: ${what}`}`);
 
-/** Refusals that DynamoDB finds while it reads the JSON. They have the same text in all calls. */
+/** An error that DynamoDB raises while it deserializes the request. Its message is the same in all calls. */
 export class EarlyRefusal extends OtsError {
   constructor(message: string) {
     super('ValidationException', message);
@@ -24,7 +24,7 @@ export function violationsText(violations: readonly string[]): string {
   return `${violations.length} validation error${violations.length === 1 ? '' : 's'} detected: ${violations.join('; ')}`;
 }
 
-/** Runs `read`, and gives its refusals the beginning that they have in some calls, such as `PutItem`. */
+/** Runs `read`, and prefixes its errors with "1 validation error detected", as some calls such as `PutItem` do. */
 export function asViolation<T>(read: () => T): T {
   try {
     return read();

@@ -1,6 +1,6 @@
 /**
- * Reads the fields of a request. A field of the wrong type is refused at once. A field that breaks a constraint is noted, and `check` refuses all of those
- * together, as DynamoDB does. So read the simple fields first, then call `check`, and only then use them.
+ * Reads and validates the fields of a request. A wrong type throws at once. Constraint violations are collected, and `check` throws them together, as
+ * DynamoDB does. So read the simple fields first, then call `check`, and only then use them.
  */
 import { EarlyRefusal, violationsText } from './errors.ts';
 import { asBoolean, asList, asNumber, asObject, asText, type JsonObject } from './json.ts';
@@ -13,7 +13,7 @@ export interface Bounds {
 const NAME = /^[a-zA-Z0-9_.-]+$/;
 const TABLE_ARN = /^arn:aws:dynamodb:[^:]*:[^:]*:table\/([^/]+)$/;
 const VIOLATIONS_MAX = 10;
-/** Of a value that a refusal repeats. */
+/** Maximum length of a value quoted in an error message. */
 const SHOWN_MAX = 1_000;
 
 export const isName = (text: string): boolean => text.length >= 3 && text.length <= 255 && NAME.test(text);
@@ -41,7 +41,7 @@ export class Fields {
     return this.raw(name) !== undefined;
   }
 
-  /** Notes the fields that are missing. */
+  /** Records a violation for each of these fields that is missing. */
   need(...names: string[]): this {
     for (const name of names) if (!this.has(name)) this.violate(name, null, 'Member must not be null');
     return this;
@@ -72,7 +72,7 @@ export class Fields {
     return text;
   }
 
-  /** The name of a table or an index. */
+  /** Reads a table name or an index name. */
   name(name: string): string | undefined {
     if (!this.has(name)) return undefined;
     const text = tableNameIn(asText(this.raw(name)));
@@ -96,7 +96,7 @@ export class Fields {
     return this.list(name, bounds)?.map((each, i) => new Fields(each, `${this.#pathOf(name)}.${i + 1}.member.`, this.#violations));
   }
 
-  /** Of a field that maps names to objects. */
+  /** Reads a field that maps names to objects. */
   entries(name: string): [string, Fields][] | undefined {
     if (!this.has(name)) return undefined;
     const at = (key: string): string => `${this.#pathOf(name)}.${key}.member.`;

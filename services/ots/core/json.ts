@@ -1,4 +1,4 @@
-/** The types of JSON, as a request must have them. */
+/** Type checks for the JSON of a request, with DynamoDB's error messages. */
 import type { OtsError } from '../contract.ts';
 import { malformed } from './errors.ts';
 
@@ -13,7 +13,7 @@ function wrongType(json: unknown, wanted: string): OtsError {
 
 export function asText(json: unknown): string {
   if (typeof json !== 'string') throw wrongType(json, 'String');
-  // Half of a surrogate pair has no UTF-8, so two such keys would be the same.
+  // A lone surrogate has no UTF-8 encoding, so two such keys would collide.
   if (/\p{Surrogate}/u.test(json)) throw malformed('A string is not well-formed Unicode');
   return json;
 }

@@ -1,4 +1,4 @@
-/** Numbers of up to 38 digits, from 1e-130 to just below 1e126. They are texts and exact: no number of JavaScript ever holds one. */
+/** Exact decimal numbers of up to 38 digits, from 1e-130 to just below 1e126. They are kept as strings, never as JavaScript numbers. */
 import { invalid } from './errors.ts';
 
 /** The number is 0.`digits` × 10^`exponent`. The digits neither begin nor end with 0, and zero has none. */
@@ -25,7 +25,7 @@ export function toDecimal(text: string): Decimal {
   return { isNegative: sign === '-', digits: all.slice(start, end), exponent: whole.length - start + Number(power) };
 }
 
-/** The plain notation of a number, which is the same however it was written. Refuses what cannot be stored exactly. */
+/** The canonical plain notation of a number. Rejects a number that cannot be stored exactly. */
 export function normalNumber(text: string): string {
   if (SMALL_INTEGER.test(text)) return text;
   const { isNegative, digits, exponent } = toDecimal(text);
@@ -39,7 +39,7 @@ export function normalNumber(text: string): string {
   return `${sign}${digits.slice(0, exponent)}.${digits.slice(exponent)}`;
 }
 
-/** Both as whole multiples of the same power of ten. */
+/** Both numbers as integer multiples of the same power of ten. */
 function aligned(a: string, b: string): { x: bigint; y: bigint; power: number } {
   const [first, second] = [toDecimal(a), toDecimal(b)];
   const lastPlace = ({ digits, exponent }: Decimal): number => exponent - digits.length;
@@ -48,21 +48,21 @@ function aligned(a: string, b: string): { x: bigint; y: bigint; power: number } 
   return { x: scaled(first), y: scaled(second), power };
 }
 
-/** Refuses a result that would have to be rounded. */
+/** Rejects a result that would have to be rounded. */
 export function calculate(a: string, operator: '+' | '-', b: string): string {
   const { x, y, power } = aligned(a, b);
   return normalNumber(`${operator === '+' ? x + y : x - y}e${power}`);
 }
 
 export function compareNumbers(a: string, b: string): number {
-  // Rounding keeps the order, so only numbers that round to the same need a closer look.
+  // Rounding preserves order, so only numbers that round to the same double need an exact comparison.
   const rough = Number(a) - Number(b);
   if (rough !== 0 || a === b) return rough;
   const { x, y } = aligned(a, b);
   return Number(x - y);
 }
 
-/** As DynamoDB counts it: a byte for two digits on each side of the point, one for the exponent, and one for a minus sign. */
+/** Size as DynamoDB counts it: a byte per two digits on each side of the decimal point, one for the exponent, one for a minus sign. */
 export function numberBytes(text: string): number {
   const { isNegative, digits, exponent } = toDecimal(text);
   const whole = Math.max(0, Math.min(exponent, digits.length));

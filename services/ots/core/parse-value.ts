@@ -1,4 +1,4 @@
-/** Reads values from a request, and gives each its one form. */
+/** Parses the attribute values of a request into their canonical form. */
 import type { Item, Value } from '../contract.ts';
 import { EarlyRefusal, invalid, invalidParameter, malformed } from './errors.ts';
 import { asBoolean, asList, asObject, asText } from './json.ts';
@@ -15,7 +15,7 @@ const EMPTY_SET: Readonly<Record<SetType, string>> = {
   BS: 'Binary sets should not be empty',
 };
 
-/** DynamoDB words a few refusals in another way if the request is a batch or a transaction. */
+/** DynamoDB words a few errors differently if the request is a batch or a transaction. */
 export type Wording = 'single' | 'batch';
 
 export function parseItem(json: unknown, wording: Wording = 'single', level = 1): Item {
@@ -59,7 +59,7 @@ function parseNumber(json: unknown, wording: Wording): string {
   return normalNumber(asText(json));
 }
 
-/** Node's decoder skips what is not base64, which would store other bytes than were meant. */
+/** Validates base64 strictly, because Node's decoder skips invalid characters, which would store the wrong bytes. */
 function parseBytes(json: unknown): string {
   const text = asText(json);
   if (text.length % 4 !== 0) throw malformed(`Base64 encoded length is expected a multiple of 4 bytes but found: ${text.length}`);

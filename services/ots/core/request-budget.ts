@@ -1,9 +1,9 @@
-/** A limit on requests a second. What is not used is saved for at most one second. */
+/** A token bucket that limits requests per second. It holds at most one second's worth of tokens. */
 export class RequestBudget {
   #left = Number.POSITIVE_INFINITY;
   #atMs = 0;
 
-  /** Whether a request that counts this much may go on. A batch may take more than is left, and later requests then wait for the debt. */
+  /** Whether a request of this weight may proceed. A batch may overdraw the bucket; later requests are refused until it has refilled. */
   take(count: number, perSecond: number, nowMs: number): boolean {
     this.#left = Math.min(perSecond, this.#left + ((nowMs - this.#atMs) / 1_000) * perSecond);
     this.#atMs = nowMs;

@@ -1,4 +1,4 @@
-/** One change of an item, as a stream keeps it. */
+/** The change records of a table's stream (DynamoDB Streams). */
 import type { Item } from '../contract.ts';
 import { REGION } from './describe.ts';
 import { type KeySchema, keyNames, type StreamSettings } from './table.ts';
@@ -11,7 +11,7 @@ export interface StreamRecord {
   readonly Keys: Item;
   readonly OldImage?: Item | undefined;
   readonly NewImage?: Item | undefined;
-  /** The item was removed because its time to live had passed. */
+  /** The item was removed because its TTL had passed. */
   readonly isExpiry?: boolean | undefined;
 }
 
@@ -24,14 +24,14 @@ export function recordOf(table: KeySchema, { view }: StreamSettings, before: Ite
   };
 }
 
-/** Clients want at least 21 digits, and compare them as numbers or as text. */
+/** Clients expect sequence numbers of at least 21 digits, and compare them as numbers or as text. */
 const SEQUENCE_BASE = 10n ** 20n;
 
 export const formatSequence = (sequence: number): string => String(SEQUENCE_BASE + BigInt(sequence));
 
 export const parseSequence = (text: string): number | undefined => (/^10{4}\d{16}$/.test(text) ? Number(text.slice(5)) : undefined);
 
-/** As `GetRecords` gives it. */
+/** Formats a record for the response of `GetRecords`. */
 export function describeRecord(
   { eventName, isExpiry, ...images }: StreamRecord,
   { streamId, view, sequence, atMs }: { streamId: number; view: StreamSettings['view']; sequence: number; atMs: number },
@@ -49,7 +49,7 @@ export function describeRecord(
       SizeBytes: itemBytes(images.Keys) + itemBytes(images.OldImage) + itemBytes(images.NewImage),
       StreamViewType: view,
     },
-    // Programs know such removals by exactly this name.
+    // Clients recognize TTL deletions by exactly this principal.
     userIdentity: isExpiry ? { Type: 'Service', PrincipalId: 'dynamodb.amazonaws.com' } : undefined,
   };
 }

@@ -1,4 +1,4 @@
-/** What a table is, apart from its items. */
+/** The definition of a table: its keys, indexes and settings. */
 import type { Item } from '../contract.ts';
 import { attribute, pick, typeOf, valueBytes } from './value.ts';
 
@@ -7,7 +7,7 @@ export interface KeyAttribute {
   readonly type: 'S' | 'N' | 'B';
 }
 
-/** Items with the same partition key lie together, in the order of their sort keys. Only global indexes can have several attributes in each. */
+/** Items with the same partition key are stored together, ordered by sort key. Only global indexes can have several attributes per key. */
 export interface KeySchema {
   readonly partition: readonly KeyAttribute[];
   readonly sort: readonly KeyAttribute[];
@@ -19,13 +19,13 @@ export interface Throughput {
 }
 
 export interface Index extends KeySchema {
-  /** From 1. No other index of the table ever has it. */
+  /** Starts at 1, and is never reused within the table. */
   readonly id: number;
   readonly name: string;
-  /** `expiry` is the index of the time to live, which clients don't see. It has no partition key, and its sort key is the time. */
+  /** `expiry` is the hidden TTL index. It has no partition key, and its sort key is the expiry time. */
   readonly kind: 'global' | 'local' | 'expiry';
   readonly projection: { readonly ProjectionType: 'ALL' | 'KEYS_ONLY' | 'INCLUDE'; readonly NonKeyAttributes?: readonly string[] };
-  /** Whether it has entries for the items that were there before it. Writers keep it up to date in either case. */
+  /** Whether the backfill of existing items is complete. Writers maintain the index in either case. */
   readonly isFilled: boolean;
   readonly throughput?: Throughput;
 }
@@ -33,36 +33,36 @@ export interface Index extends KeySchema {
 export const STREAM_VIEWS = ['NEW_IMAGE', 'OLD_IMAGE', 'NEW_AND_OLD_IMAGES', 'KEYS_ONLY'] as const;
 
 export interface StreamSettings {
-  /** When it began, such as `2026-12-21T10:30:00.000`. No other stream of the table has it. */
+  /** The stream's start time, such as `2026-12-21T10:30:00.000`. Unique among the table's streams. */
   readonly label: string;
   readonly view: (typeof STREAM_VIEWS)[number];
 }
 
-/** What Postgres stores of a table, as JSON. Later versions must be able to read it. */
+/** A table's definition, stored in Postgres as JSON. Later versions must be able to read it. */
 export interface Definition extends KeySchema {
   readonly createdAtMs: number;
   readonly uuid: string;
-  /** While an import or a restore fills it, clients cannot use its items. */
+  /** Set while an import or a restore fills the table. Clients cannot use its items meanwhile. */
   readonly isCreating?: boolean;
-  /** Of all keys and indexes, in the order in which they were defined. */
+  /** The key attributes of the table and its indexes, in the order of their definition. */
   readonly attributes: readonly KeyAttribute[];
   readonly indexes: readonly Index[];
   readonly lastIndexId: number;
   readonly stream?: StreamSettings;
   readonly tags: readonly { readonly Key: string; readonly Value: string }[];
   readonly isProtected: boolean;
-  /** Since when clients have asked for point-in-time recovery. */
+  /** When a client enabled point-in-time recovery. */
   readonly recoverySinceMs?: number;
-  /** Of a restored table. */
+  /** The source table and point in time of a restored table. */
   readonly restoredFrom?: { readonly name: string; readonly momentMs: number };
-  /** These three are only stored and shown. Without `throughput`, the billing mode is `PAY_PER_REQUEST`. */
+  /** These three are stored and reported, but not enforced. Without `throughput`, the billing mode is `PAY_PER_REQUEST`. */
   readonly throughput?: Throughput;
   readonly onDemand?: { readonly MaxReadRequestUnits?: number; readonly MaxWriteRequestUnits?: number };
   readonly tableClass?: string;
 }
 
 export interface Table extends Definition {
-  /** No other table ever has it, not even one with the same name. */
+  /** Never reused, not even by a table with the same name. */
   readonly id: number;
   readonly name: string;
 }
@@ -73,7 +73,7 @@ export const keyAttributes = ({ partition, sort }: KeySchema): KeyAttribute[] =>
 
 export const keyNames = (schema: KeySchema): string[] => keyAttributes(schema).map(({ name }) => name);
 
-/** The attributes that give an item its place in the table, and in the index if there is one. */
+/** The key attributes of the table, and of the index if one is given. */
 export const placeNames = (table: KeySchema, index?: Index): string[] => [
   ...new Set([...keyNames(table), ...(index ? keyNames(index) : [])]),
 ];
@@ -87,11 +87,11 @@ export function expiryIndexOn(name: string, id: number): Index {
   return { id, name: 'time to live', kind: 'expiry', partition: [], sort: [{ name, type: 'N' }], projection, isFilled: false };
 }
 
-/** Of these attributes together, which the item must have. */
+/** Total size of these attributes, which the item must have. */
 export const keyBytes = (item: Item, attributes: readonly KeyAttribute[]): number =>
   attributes.reduce((bytes, { name }) => bytes + valueBytes(item[name]!), 0);
 
-/** What an index shows of an item. Undefined: the item lacks an attribute of its key, or has one from before the index that cannot be a key. */
+/** An index's projection of an item. Undefined if a key attribute is missing, or predates the index and is invalid as a key. */
 export function shownBy(index: Index, table: KeySchema, item: Item | undefined): Item | undefined {
   const isKey = ({ name, type }: KeyAttribute): boolean => {
     const value = attribute(item, name);

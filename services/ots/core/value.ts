@@ -6,7 +6,7 @@ export type ValueType = keyof Value;
 export type SetType = 'SS' | 'NS' | 'BS';
 
 export const ITEM_BYTES_MAX = 400 * 1024;
-/** Of values in lists and maps. An attribute itself is the first level. */
+/** Maximum nesting depth of lists and maps. A top-level attribute is level 1. */
 export const LEVELS_MAX = 32;
 
 export const typeOf = (value: Value): ValueType => Object.keys(value)[0] as ValueType;
@@ -16,16 +16,16 @@ export const isSetType = (type: ValueType): type is SetType => type === 'SS' || 
 export const attribute = (item: Item | undefined, name: string): Value | undefined =>
   item !== undefined && Object.hasOwn(item, name) ? item[name] : undefined;
 
-/** Those of the attributes that the item has. */
+/** The item reduced to the named attributes. */
 export const pick = (item: Item, names: readonly string[]): Item =>
   Object.fromEntries(names.filter((name) => Object.hasOwn(item, name)).map((name) => [name, item[name]!]));
 
-/** The one form of a set with these members. */
+/** The canonical form of a set: sorted, without duplicates. */
 export const setOf = (type: SetType, members: Iterable<string>): Value => ({
   [type]: [...new Set(members)].sort(type === 'NS' ? compareNumbers : undefined),
 });
 
-/** Of a string or a binary value. */
+/** The bytes of a string or a binary value. */
 export const bytesOf = ({ S, B }: Value): Buffer => (S === undefined ? Buffer.from(B!, 'base64') : Buffer.from(S));
 
 const textBytes = (text: string): number => Buffer.byteLength(text);
@@ -37,7 +37,7 @@ function sum<T>(list: readonly T[], count: (each: T) => number): number {
   return total;
 }
 
-/** The size as DynamoDB counts it, for its limits and units of capacity. */
+/** The size as DynamoDB counts it, for its limits and capacity units. */
 export function valueBytes({ S, N, B, SS, NS, BS, L, M }: Value): number {
   if (S !== undefined) return textBytes(S);
   if (N !== undefined) return numberBytes(N);
@@ -72,7 +72,7 @@ export function isSameItem(a: Item | undefined, b: Item | undefined): boolean {
   return names.length === Object.keys(b).length && names.every((name) => isEqual(a[name], attribute(b, name)));
 }
 
-/** Below 0 if `a` comes first. Strings are ordered by their bytes in UTF-8. NaN for values that have no order, so every comparison with it is false. */
+/** Negative if `a` comes first. Strings are ordered by their UTF-8 bytes. NaN for unordered values, so that every comparison is false. */
 export function compare(a: Value | undefined, b: Value | undefined): number {
   if (!a || !b) return Number.NaN;
   const type = typeOf(a);

@@ -7,7 +7,7 @@ import type { Caller } from '../ops/call.ts';
 
 const NO_QUERY: ReadonlyMap<string, string> = new Map();
 
-/** Finds out who has signed a request. The signature may name any region, so that programs need not change theirs. */
+/** Verifies a request's signature and returns its signer. Any region is accepted, so that programs need not change theirs. */
 export async function authenticate(message: IncomingMessage, body: Buffer, findKey: FindKey, nowMs: number): Promise<Caller> {
   const [rawPath = '/', rawQuery = ''] = message.url!.split('?');
   const request = { message, method: message.method!, rawPath, rawQuery, query: NO_QUERY };

@@ -1,4 +1,4 @@
-/** DynamoDB's protocol: every call is a POST of JSON, and a header names it. */
+/** The HTTP server for DynamoDB's protocol: every call is a POST of JSON, and the header X-Amz-Target names the call. */
 import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -34,7 +34,7 @@ export function serveTables(options: ServeOptions): Promise<Endpoint> {
 }
 
 async function answer({ front, findKey, measure }: ServeOptions, message: IncomingMessage, response: ServerResponse): Promise<void> {
-  // For the checks of load balancers.
+  // Health check for load balancers.
   if (message.method === 'GET' && message.url === '/') return void response.end('healthy: Feitian OTS\n');
   const action = TARGET.exec(String(message.headers['x-amz-target']))?.[1] ?? '';
   const measured = measure?.(message, response) ?? {};
@@ -53,13 +53,13 @@ async function answer({ front, findKey, measure }: ServeOptions, message: Incomi
     if (response.destroyed) return;
     const { code, reason, details } = toOtsError(error, { action, log: front.log });
     const __type = `${NAMESPACES[code] ?? 'com.amazonaws.dynamodb.v20120810'}#${code}`;
-    // These errors have the field in upper case, and some clients look only there.
+    // DynamoDB capitalizes the field for these errors, and some clients read only that spelling.
     const field = /^(TransactionCanceled|Serialization|IdempotentParameterMismatch)/.test(code) ? 'Message' : 'message';
     send(response, STATUSES[code] ?? 400, JSON.stringify({ __type, [field]: reason, ...details }));
   }
 }
 
-/** What goes beyond the limit is read and dropped, or the client would not see the refusal. */
+/** Bytes beyond the limit are read and discarded, or the client would not see the error. */
 function readBody(message: IncomingMessage): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const pieces: Buffer[] = [];

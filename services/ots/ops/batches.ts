@@ -16,11 +16,11 @@ import { type Operation, tablesOfItems } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
 
 const [GETS_MAX, WRITES_MAX] = [100, 25];
-/** Of the items in one answer. The client gets the other keys back, and asks again. */
+/** Maximum size of the items in one response. The other keys are returned as `UnprocessedKeys`. */
 const ANSWER_BYTES_MAX = 16 * 2 ** 20;
 const DUPLICATES = 'Provided list of item keys contains duplicates';
 
-/** What the request has for each table, under the name or the ARN that it gave. */
+/** The entries of `RequestItems`, each with the table name or ARN as the client gave it. */
 function partsOf(fields: Fields): [given: string, json: unknown][] {
   const parts = Object.entries(asObject(fields.raw('RequestItems') ?? {}));
   const wrong = parts.find(([given]) => !isName(tableNameIn(given)));
@@ -85,7 +85,7 @@ export const batchGetItem: Operation = async (call, fields) => {
   };
 };
 
-/** Unlike in DynamoDB, all of a batch is written or nothing. So `UnprocessedItems` is always empty. */
+/** Unlike in DynamoDB, a batch is written atomically. So `UnprocessedItems` is always empty. */
 export const batchWriteItem: Operation = async (call, fields) => {
   const parts = partsOf(fields).map(([given, json]) => ({ tableName: tableNameIn(given), requests: asList(json) }));
   if (parts.length === 0) throw invalid('The requestItems parameter is required for BatchWriteItem');

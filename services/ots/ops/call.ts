@@ -1,4 +1,4 @@
-/** What an operation works with. */
+/** The context of an operation, and helpers that check the caller's rights and look up tables. */
 import { OtsError } from '../contract.ts';
 import { tableArn } from '../core/describe.ts';
 import { notFound } from '../core/errors.ts';
@@ -22,10 +22,10 @@ export interface Call extends Front {
   readonly caller: Caller;
 }
 
-/** @returns the answer, in which fields that are undefined are left out */
+/** @returns the response; undefined fields are omitted from its JSON */
 export type Operation = (call: Call, fields: Fields) => Promise<object>;
 
-/** Any right on a table allows to see that it exists, and its definition. */
+/** Any right on a table allows the caller to see its existence and definition. */
 export const ANY_RIGHT: readonly Right[] = ['read', 'write', 'admin'];
 
 /** Whether the caller has one of these rights. The empty name means all tables. */
@@ -41,7 +41,7 @@ export function demand(call: Pick<Call, 'caller' | 'cluster' | 'action'>, rights
   );
 }
 
-/** For calls on the table itself. */
+/** Checks the caller's rights and finds the table, for calls on the table itself. */
 export async function tableFor(call: Call, rights: readonly Right[], name: string): Promise<Table> {
   demand(call, rights, name);
   const table = await call.store.findTable(name);
@@ -49,7 +49,7 @@ export async function tableFor(call: Call, rights: readonly Right[], name: strin
   return table;
 }
 
-/** For calls on items. They count this often against the limits of the table and the key. */
+/** Like `tableFor`, for calls on items. Also charges `count` requests against the rate limits of the table and the access key. */
 export async function tableOfItems(call: Call, right: 'read' | 'write', name: string, count = 1): Promise<Table> {
   demand(call, [right], name);
   const table = await call.store.findTable(name);
@@ -58,7 +58,7 @@ export async function tableOfItems(call: Call, right: 'read' | 'write', name: st
   return table;
 }
 
-/** For calls on many items: the table of each. */
+/** Like `tableOfItems`, for calls on many items. @returns the table of each */
 export async function tablesOfItems(call: Call, uses: readonly { tableName: string; right: 'read' | 'write' }[]): Promise<Table[]> {
   const found = new Map<string, Promise<Table>>();
   const tableOf = ({ tableName, right }: (typeof uses)[number]): Promise<Table> => {

@@ -57,7 +57,7 @@ const LEFT_OUT: readonly (readonly [RegExp, string])[] = [
   [/Backup/, 'Feitian has no backups of single tables. Use an export, or restore a table to a point in time'],
 ];
 
-/** Request and answer are JSON. Errors: OtsError, and no other. */
+/** Dispatches one call. Request and response are JSON. Errors: only OtsError. */
 export async function answerCall(call: Call, request: string): Promise<string> {
   const { action, log } = call;
   const operation = CALLS.get(action);
@@ -78,7 +78,7 @@ export function toOtsError(error: unknown, { action, log }: Pick<Call, 'action' 
   if (error instanceof UnknownOutcome) return new OtsError('InternalServerError', error.message, { cause: error });
   if (isDatabaseAway(error))
     return new OtsError('ServiceUnavailable', 'The database of the tables does not answer. Try again.', { cause: error });
-  // The error of a statement repeats its parameters, which are the items of users. Its cause does not.
+  // Logs the cause, because a query error quotes its parameters, which are users' items.
   log.error({ action, error: messageOf((error as Error).cause ?? error) }, 'ots.request.failed');
   return new OtsError('InternalServerError', 'The request failed. The log of the role ots has the cause.', { cause: error });
 }

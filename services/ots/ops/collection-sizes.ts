@@ -5,7 +5,7 @@ import { partitionRange } from '../store/keys.ts';
 import { bytesInRange } from '../store/read.ts';
 import type { Call } from './call.ts';
 
-/** `ItemCollectionMetrics` by table: the size of each partition that was written to. Only tables with local indexes have them. */
+/** `ItemCollectionMetrics` by table: the size of each partition that was written. Only tables with local indexes report them. */
 export async function collectionSizes(
   { store }: Call,
   written: readonly { table: Table; item: Item }[],

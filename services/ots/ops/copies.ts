@@ -1,4 +1,4 @@
-/** What the calls on exports and on imports share. */
+/** Helpers shared by the export and import calls. */
 import { hash, randomUUID } from 'node:crypto';
 import { hasCode } from '../../base/errors.ts';
 import { keyResource } from '../../oss/files-contract.ts';
@@ -13,10 +13,10 @@ import { type Call, demand, may, type Right } from './call.ts';
 const NAMES = { export: 'Export', import: 'Import' } as const;
 const TOKEN_MS = 8 * 3_600_000;
 const PAGE_MAX = 25;
-/** The causes in a failed import repeat parts of its items, so `write` is not enough. */
+/** The errors of a failed import quote parts of its items, so `write` is not enough. */
 const TO_SEE: readonly Right[] = ['read', 'admin'];
 
-/** For the object `key` and all below it. */
+/** Requires a right on the object `key` and everything below it. */
 export function demandObjects({ caller, cluster, action }: Call, right: 'read' | 'write', bucket: string, key: string): void {
   const resource = keyResource(cluster, bucket, key);
   if (caller.may(right, resource)) return;
@@ -26,7 +26,7 @@ export function demandObjects({ caller, cluster, action }: Call, right: 'read' |
   );
 }
 
-/** For `catch` after a call of object storage. */
+/** A `catch` handler that translates object storage errors to OtsErrors. */
 export const refuseFor =
   (bucket: string) =>
   (cause: unknown): never => {
@@ -37,8 +37,8 @@ export const refuseFor =
   };
 
 /**
- * Starts a task once for each `ClientToken` of a caller. Its id is made from the token, so the primary key decides between two calls at the same time.
- * @param insert makes the task, unless one has this id
+ * Starts a task once per caller and `ClientToken`. The task id derives from the token, so the primary key settles concurrent calls.
+ * @param insert creates the task, unless its id exists
  */
 export async function startOnce<State extends CopyState>(
   call: Call,
@@ -66,7 +66,7 @@ export async function startOnce<State extends CopyState>(
   }
 }
 
-/** For `DescribeExport` and `DescribeImport`. */
+/** Finds the task named in `DescribeExport` or `DescribeImport`. */
 export async function findCopy<State extends CopyState>(call: Call, kind: CopyKind, fields: Fields): Promise<Task<State>> {
   const field = `${NAMES[kind]}Arn`;
   const arn = fields.need(field).text(field);
@@ -79,7 +79,7 @@ export async function findCopy<State extends CopyState>(call: Call, kind: CopyKi
   return task;
 }
 
-/** For `ListExports` and `ListImports`: a page of those that the caller may see, the newest first. */
+/** A page for `ListExports` or `ListImports`: the tasks that the caller may see, newest first. */
 export async function listCopies<State extends CopyState>(
   call: Call,
   kind: CopyKind,

@@ -1,4 +1,4 @@
-/** Calls on exports of tables to object storage. work/export.ts does the work. */
+/** The calls that export tables to object storage. work/export.ts does the work. */
 import { OtsError } from '../contract.ts';
 import { asDirectory, describeExport, type ExportState, summarizeExport } from '../core/copies/export.ts';
 import { exportedTable } from '../core/copies/exported-table.ts';
@@ -9,7 +9,7 @@ import { holdMoment } from '../work/hold-moment.ts';
 import { demand, type Operation } from './call.ts';
 import { demandObjects, findCopy, listCopies, refuseFor, startOnce } from './copies.ts';
 
-/** An `ExportTime` this close to the clock of the front means now. */
+/** An `ExportTime` this close to the frontend's clock means now. */
 const NOW_MS = 5_000;
 
 const exportTable: Operation = async (call, fields) => {

@@ -1,4 +1,4 @@
-/** Calls on imports of tables from object storage. work/import.ts does the work. */
+/** The calls that import tables from object storage. work/import.ts does the work. */
 import { randomUUID } from 'node:crypto';
 import { json } from 'node:stream/consumers';
 import { z } from 'zod';
@@ -35,7 +35,7 @@ const importTable: Operation = async (call, fields) => {
   const asked = fields.object('TableCreationParameters')!;
   const given = fields.raw('TableCreationParameters');
   const define = (parameters: Fields) => defineTable(parameters, { uuid: randomUUID(), nowMs: call.nowMs() });
-  // Our own field: keys and indexes are those of the exported table.
+  // `LikeExport` is a Feitian extension: use the keys and indexes of the exported table.
   const own = asked.boolean('LikeExport') ? undefined : define(asked);
   const name = own?.name ?? asked.need('TableName').name('TableName')!;
   asked.check();
@@ -53,7 +53,7 @@ const importTable: Operation = async (call, fields) => {
     const { definition } = own ?? define(new Fields(parameters));
     const lacks = exported?.features.filter((feature) => !featuresOf(definition).includes(feature));
     await inTransaction(call.store.db, async (tx) => {
-      // The task comes first, so that a repeated call waits here and is not refused for the table that its twin has made.
+      // Insert the task first, so that a concurrent retry waits here instead of failing on the table that the first call created.
       if (!(await insertTask(tx, id, 'import', {}))) return;
       const made = await insertTable(tx, name, { ...definition, isCreating: true });
       const table = { id: made.id, name, uuid: made.uuid };
@@ -65,7 +65,7 @@ const importTable: Operation = async (call, fields) => {
   return { ImportTableDescription: describeImport(task) };
 };
 
-/** Looks at the list of objects, and refuses what cannot be meant. */
+/** Lists the source objects, and rejects a source that is empty, too large or ambiguous. */
 async function survey(objects: Objects, source: ImportSource): Promise<ImportState['found'] & Partial<Manifest>> {
   let [listed, files, newestMs, areAllExported] = [0, 0, 0, true];
   let directory: string | undefined;

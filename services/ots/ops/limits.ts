@@ -1,10 +1,10 @@
-/** Sets and lists the limits on requests. DynamoDB has no such calls, so these come only through Kuafu. */
+/** Sets and lists rate limits. DynamoDB has no such calls, so they are served only through Kuafu. */
 import { and, eq } from 'drizzle-orm';
 import type { Limit } from '../contract.ts';
 import { limits } from '../tables.ts';
 import { type Call, demand, may, tableFor } from './call.ts';
 
-/** Who limits a key must manage all tables. */
+/** Limiting an access key needs `admin` on all tables, which the empty name stands for. */
 const tableOf = ({ kind, name }: Limit): string => (kind === 'table' ? name : '');
 
 export async function setLimit(call: Call, limit: Limit): Promise<void> {

@@ -1,4 +1,4 @@
-/** `Query` and `Scan`. Both read a page from a range of places (store/keys.ts). */
+/** `Query` and `Scan`. Both read a page from a range of storage keys (store/keys.ts). */
 import type { Item } from '../contract.ts';
 import { consumedCapacity, readUnits } from '../core/capacity.ts';
 import { invalid } from '../core/errors.ts';
@@ -12,7 +12,7 @@ import { entryKey, itemKey, type Range, rangeAfter, rangeOf, segmentRange } from
 import { readRange } from '../store/read.ts';
 import { type Call, type Operation, tableOfItems } from './call.ts';
 
-/** Of the items that one page looks at. */
+/** Maximum size of the items read for one page, before filtering. */
 const PAGE_BYTES_MAX = 2 ** 20;
 const SEGMENTS_MAX = 1_000_000;
 
@@ -60,7 +60,7 @@ async function answerPage(call: Call, request: PageRequest, source: Source): Pro
   const { table, index } = source;
   const { filter, projection, select, limit } = request;
   const { seen, bytes, isCut } = await readPage(call, { ...source, range: startingAt(source, request.start) }, limit);
-  // A local index fetches from the table what it does not show itself.
+  // A local index fetches unprojected attributes from the table.
   const reach = ({ item, shown }: Seen): Item => (index?.kind === 'local' ? item : shown);
   const passed = filter ? seen.filter((each) => holds(filter, reach(each))) : seen;
   const selected = (each: Seen): Item =>
@@ -86,11 +86,11 @@ function startingAt({ table, index, range, isForward }: Source, start: Item | un
 
 interface Seen {
   readonly item: Item;
-  /** What the index shows of it. */
+  /** The index's projection of the item. */
   readonly shown: Item;
 }
 
-/** @returns `isCut` if a limit has ended the page, even if no item follows */
+/** @returns `isCut` if a limit ended the page, even if no item follows */
 async function readPage(
   { store }: Call,
   source: Source,
@@ -110,7 +110,7 @@ async function readPage(
     for (const { item, bytes: ofItem } of found) {
       const shown = index ? shownBy(index, table, item)! : item;
       const ofShown = shown === item ? ofItem : itemBytes(shown);
-      // An index may show little of large items, which are read whole. The second limit keeps the memory and the time of such a page small.
+      // Items are read whole even if the index projects little of them. The second limit bounds the memory and time of such a page.
       if (bytes + ofShown > PAGE_BYTES_MAX || wholeBytes + ofItem > 16 * PAGE_BYTES_MAX) return { seen, bytes, isCut: true };
       seen.push({ item, shown });
       bytes += ofShown;

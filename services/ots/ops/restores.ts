@@ -1,6 +1,6 @@
 /**
- * Point-in-time recovery. The archive of the database has all tables, so any of them can be restored, also one that was deleted since. To enable recovery for a
- * table only checks that there is an archive, and changes what `DescribeContinuousBackups` says.
+ * Point-in-time recovery. The database's archive covers all tables, so any can be restored, even a deleted one. Enabling recovery for a table only
+ * checks that there is an archive, and changes what `DescribeContinuousBackups` reports.
  */
 import { randomUUID } from 'node:crypto';
 import { BackupError } from '../../backup/client.ts';
@@ -19,7 +19,7 @@ import { ANY_RIGHT, type Call, demand, type Operation, type Right } from './call
 import { administer } from './tables.ts';
 
 const DAY_MS = 86_400_000;
-/** Each needs a Postgres with a copy of the whole database. */
+/** Limit on concurrent restores: each needs a Postgres with a copy of the whole database. */
 const RESTORES_MAX = 4;
 const NO_ARCHIVE =
   'The database of the tables is not archived. Begin with: feitian archive start PLACE. If the cluster uses the server of FEITIAN_DATABASE_URL, ' +
@@ -32,7 +32,7 @@ async function existingTable(call: Call, rights: readonly Right[], name: string)
   return table;
 }
 
-/** Runs `use`, and turns the errors of the archive into refusals. */
+/** Runs `use`, and translates archive errors to OtsErrors. */
 async function withArchive<T>(call: Call, code: OtsCode, use: (archive: TableArchive) => Promise<T>): Promise<T> {
   try {
     const archive = await call.archive?.();
@@ -53,7 +53,7 @@ async function describeBackups(call: Call, { createdAtMs, recoverySinceMs }: Tab
     ContinuousBackupsDescription: { ContinuousBackupsStatus: moments ? 'ENABLED' : 'DISABLED', PointInTimeRecoveryDescription },
   });
   if (!archive || !moments || recoverySinceMs === undefined) return answer({ PointInTimeRecoveryStatus: 'DISABLED' });
-  // When a newer table became whole is not recorded, but it was when recovery was enabled.
+  // For a table newer than the archive, the time when it was completely filled is unknown, but is no later than `recoverySinceMs`.
   const fromMs = createdAtMs < moments.fromMs ? moments.fromMs : recoverySinceMs;
   return answer({
     PointInTimeRecoveryStatus: 'ENABLED',
@@ -102,7 +102,7 @@ const restoreTableToPointInTime: Operation = async (call, fields) => {
   if ((await openTasks(store.db)).filter(({ kind }) => kind === 'restore').length >= RESTORES_MAX)
     throw new OtsError('LimitExceededException', `${RESTORES_MAX} tables are being restored. Wait until one of them is done`);
   const moment = await withArchive(call, 'PointInTimeRecoveryUnavailableException', (archive) => fixMoment(archive, wanted));
-  // Only the replay shows which keys and indexes the table had. Until then, the new one has the keys of today's.
+  // Only the replay shows which keys and indexes the table had. Until then, the new table has the source's current keys.
   const identity = { uuid: randomUUID(), createdAtMs: call.nowMs() };
   const definition = {
     ...restoredDefinition(present ?? UNKNOWN_SOURCE, { ...overrides, global: [], local: [] }, identity),

@@ -1,4 +1,4 @@
-/** The calls of DynamoDB Streams. A stream has one shard. An iterator is the stream's ARN and the number of the last record that was read, so it never expires. */
+/** The calls of DynamoDB Streams. A stream has one shard. An iterator is the stream's ARN and the last sequence number read, so it never expires. */
 import { and, eq } from 'drizzle-orm';
 import { OtsError } from '../contract.ts';
 import { describeKeys, streamArn } from '../core/describe.ts';
@@ -29,7 +29,7 @@ async function streamFor(call: Call, arn: string): Promise<Stream> {
   return stream;
 }
 
-/** A reader must learn that it has missed records, or that those it has read are gone. */
+/** Tells a reader that it has missed trimmed records, or that records it has read were lost in a restore. */
 const lostPosition = ({ trimmed }: Stream, sequence: number): OtsError =>
   new OtsError(
     'TrimmedDataAccessException',
@@ -92,7 +92,7 @@ export const getShardIterator: Operation = async (call, fields) => {
   if (number === undefined) throw invalidParameter('SequenceNumber cannot be null');
   const sequence = parseSequence(number);
   if (sequence === undefined) throw invalid('Invalid SequenceNumber for the shard');
-  // The starting number of the shard is that of no record.
+  // The shard's `StartingSequenceNumber` belongs to no record.
   if (sequence === stream.trimmed + 1 && type === 'AT_SEQUENCE_NUMBER') return { ShardIterator: iteratorOf(stream, stream.trimmed) };
   const after = type === 'AT_SEQUENCE_NUMBER' ? await positionBefore(call.store.db, stream.id, sequence) : sequence;
   if (after === undefined) throw lostPosition(stream, sequence);
@@ -109,7 +109,7 @@ export const getRecords: Operation = async (call, fields) => {
   await call.limits.admit('read', 1, stream.tableName, call.caller.accessKeyId);
   const isAtEnd = after === stream.last;
   const records = isAtEnd ? [] : await readRecords(call.store.db, stream.id, after, limit);
-  // This comes second, because records may be trimmed meanwhile.
+  // Checked after the read, because records may be trimmed meanwhile.
   if (!isAtEnd) await checkPosition(call, stream, after);
   const next = records.at(-1)?.sequence ?? after;
   const about = { streamId: stream.id, view: stream.view as StreamSettings['view'] };

@@ -1,4 +1,4 @@
-/** Calls on tables themselves. */
+/** The calls that create, describe, list, update and delete tables. */
 import { randomUUID } from 'node:crypto';
 import { inTransaction } from '../../base/database.ts';
 import { OtsError } from '../contract.ts';
@@ -18,7 +18,7 @@ export const createTable: Operation = async (call, fields) => {
   demand(call, ['admin'], name);
   const table = await inTransaction(call.store.db, (tx) => insertTable(tx, name, definition));
   call.log.info({ table: name, by: call.caller.name }, 'ots.table_created');
-  // The table can be used at once. But this is what DynamoDB answers.
+  // The table is usable at once, but DynamoDB answers `CREATING`.
   return { TableDescription: describe(table, new Map(), 'CREATING') };
 };
 
@@ -31,12 +31,12 @@ export const listTables: Operation = async (call, fields) => {
   const [after, limit = NAMES_MAX] = [fields.name('ExclusiveStartTableName'), fields.integer('Limit', { min: 1, max: NAMES_MAX })];
   fields.check();
   const names = (await readTables(call.store.db, after)).map(({ name }) => name).filter((name) => may(call, ANY_RIGHT, name));
-  // This fails if the tables have moved to another database, so that an empty list is true.
+  // Throws if the tables have moved to another database, where an empty list would be wrong.
   if (names.length === 0) await call.store.findTable('');
   return { TableNames: names.slice(0, limit), LastEvaluatedTableName: names.length > limit ? names[limit - 1] : undefined };
 };
 
-/** Changes a table for its administrator, and has the background work look at it. */
+/** Changes a table's definition, which needs `admin`, and wakes the background work. */
 export async function administer<Changed extends Table | undefined>(
   call: Call,
   name: string,

@@ -23,7 +23,7 @@ export const untagResource: Operation = async (call, fields) => {
 
 export const listTagsOfResource: Operation = async (call, fields) => {
   const table = await tableFor(call, ANY_RIGHT, tableNameOfArn(fields)).catch((error) => {
-    // For a table that is not there, DynamoDB has this error in this one call.
+    // In this one call, DynamoDB reports a missing table as AccessDeniedException.
     throw hasCode(error, 'ResourceNotFoundException') ? new OtsError('AccessDeniedException', error.reason) : error;
   });
   return { Tags: table.tags };

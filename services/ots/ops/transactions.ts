@@ -1,4 +1,4 @@
-/** `TransactGetItems` and `TransactWriteItems`. A transaction waits for others that have its items, so none is cancelled because of a conflict. */
+/** `TransactGetItems` and `TransactWriteItems`. Conflicting transactions wait for each other's locks, so none is cancelled by a conflict. */
 import { hash } from 'node:crypto';
 import { type Item, OtsError } from '../contract.ts';
 import { type Charge, consumedCapacity, readUnits, TRANSACTION_FACTOR, writeCharges } from '../core/capacity.ts';
@@ -17,7 +17,7 @@ import { readItems } from '../store/read.ts';
 import { type Operation, tablesOfItems } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
 
-/** How long a repeated `ClientRequestToken` changes nothing. As in DynamoDB. */
+/** How long a `ClientRequestToken` makes retries idempotent. As in DynamoDB. */
 const TOKEN_S = 600;
 
 function checkDistinct(places: readonly Place[]): void {

@@ -40,7 +40,7 @@ export const writeItem =
 function returned(returns: string, { actions }: ItemWrite, item: Item | undefined): Item | undefined {
   if (returns === 'NONE' || !item) return undefined;
   if (returns.startsWith('ALL')) return item;
-  // Positions in a list may have moved, so all of such an attribute is returned.
+  // List indexes may have shifted, so the whole attribute is returned.
   const paths = actions.map(({ path }): Path => (path.some((step) => typeof step === 'number') ? [path[0]] : path));
   const updated = project(item, paths);
   return Object.keys(updated).length > 0 ? updated : undefined;

@@ -1,6 +1,6 @@
 /**
- * A database that the tables have left is *fenced*: Postgres itself refuses new tables there. So it does not matter how late a front notices a switch. The
- * fence is a trigger, whose error says "the database is away", so that clients try again.
+ * Fences the old database in a switch: Postgres itself rejects new tables there, so it does not matter how late a frontend notices the switch. The
+ * fence is a trigger that raises `cannot_connect_now`, so that clients retry.
  */
 import { eq, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
@@ -30,14 +30,14 @@ async function assertEmpty(db: Queryable, what: string): Promise<void> {
   if ((await openTasks(db)).length > 0) throw new OtsError('ResourceInUseException', 'an export is still running; wait until it has ended');
 }
 
-/** `what`: the database, for messages. Errors: ResourceInUseException. */
+/** Installs the fence, if the database has no tables. `what` names the database in messages. Errors: ResourceInUseException. */
 export async function fence(db: Database, what: string): Promise<void> {
-  // First without locks, so that a refusal holds up no client.
+  // Check without locks first, so that a rejected switch blocks no client.
   await assertEmpty(db, what);
   await inTransaction(db, async (tx) => {
     await tx.execute(sql`create or replace function ots.refuse_moved() returns trigger language plpgsql
                          as $$ begin raise exception 'the tables are in another database' using errcode = 'cannot_connect_now'; end $$`);
-    // This waits for tables that are being created, and the next statement sees them.
+    // This waits for tables that are being created, so the next statement sees them.
     await tx.execute(sql`create or replace trigger moved before insert on ots.tables execute function ots.refuse_moved()`);
     await assertEmpty(tx, what);
   });
@@ -47,7 +47,7 @@ export async function unfence(db: Queryable): Promise<void> {
   if (await isFenced(db)) await db.execute(sql`drop trigger if exists moved on ots.tables`);
 }
 
-/** Limits of access keys belong to no table, so they move along. */
+/** The rate limits of access keys belong to no table, so a switch copies them. */
 export async function copyKeyLimits(from: Queryable, to: Database): Promise<void> {
   const all = await from.select().from(limits).where(eq(limits.kind, 'key'));
   await inTransaction(to, async (tx) => {
@@ -56,7 +56,7 @@ export async function copyKeyLimits(from: Queryable, to: Database): Promise<void
   });
 }
 
-/** A store that does not say "no such table" when it is fenced, because the table may be in the new place. */
+/** Wraps a store so that a fenced one never reports "no such table", because the table may be in the new database. */
 export function watchingFence(store: Store, onFenced: () => void): Store {
   return {
     ...store,

@@ -1,4 +1,4 @@
-/** Keeps a front connected to the database that the setting names. While it can't be, every call fails with ServiceUnavailable. */
+/** Keeps a frontend connected to the database that stores the tables. While that is unreachable, every call fails with ServiceUnavailable. */
 import { systemClock } from '../../base/clock.ts';
 import { type Database, isDatabaseAway } from '../../base/database.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';
@@ -16,7 +16,7 @@ import { openItemsDatabase, openStore, type Store } from '../store/open-store.ts
 import { watchingFence } from './fence.ts';
 import { archiveOf, locate, readSetting } from './locate.ts';
 
-/** While the tables are in RDS, whose records can change too. A change of the setting, or a fence, makes a front look at once. */
+/** Poll interval while the tables are in RDS, whose record can change too. A changed setting or a fence triggers a poll at once. */
 const LOOK_EVERY_MS = 2_000;
 const AT_HOME_LOOK_MS = 60_000;
 
@@ -30,7 +30,7 @@ export interface PlaceParts {
   pangu(): Promise<PanguClient>;
 }
 
-/** What belongs to one database. A call uses the same one from its beginning to its end. */
+/** Everything tied to one database. A call uses the same instance from start to end. */
 export interface Connected {
   readonly store: Store;
   readonly limits: RequestLimits;
@@ -39,14 +39,14 @@ export interface Connected {
 
 export interface FollowedPlace {
   readonly present: Connected;
-  /** Reads the setting now, and resolves when the front follows it. */
+  /** Rereads the setting, and resolves when the frontend has applied it. */
   look(): Promise<void>;
   stop(): Promise<void>;
 }
 
 export const isPassing = (error: unknown): boolean => isDatabaseAway(error) || hasCode(error, 'ServiceUnavailable');
 
-/** Does not wait for a database of RDS, which may start later than the front. */
+/** Does not wait for an RDS database, which may start later than the frontend. */
 export async function followPlace(
   { cluster, nuwa, machine, own, log, pangu }: PlaceParts,
   { countRefusal, onConnected }: { countRefusal(limit: Limit): void; onConnected(): void },
@@ -57,7 +57,7 @@ export async function followPlace(
     archive,
   });
   const atHome = connectedTo(own.db, () => ownArchive(machine, { cluster, ...own }));
-  let present = (await readSetting(nuwa)).place ? unavailable('the front is starting') : atHome;
+  let present = (await readSetting(nuwa)).place ? unavailable('the frontend is starting') : atHome;
   let opened: { url: string; close(): Promise<void> } | undefined;
   const become = async (next: Connected, database?: typeof opened): Promise<void> => {
     const before = opened;
@@ -68,7 +68,7 @@ export async function followPlace(
   const connect = async (place: RdsPlace): Promise<boolean> => {
     const url = (await locate(nuwa, place)).urlOf(place.database);
     if (url === opened?.url) return false;
-    if (opened || present === atHome) await become(unavailable(`the front is connecting to ${placeText(place)}`));
+    if (opened || present === atHome) await become(unavailable(`the frontend is connecting to ${placeText(place)}`));
     // A new database with the name of a removed one must not look as if the tables had been deleted.
     if (!(await machine.migrate(url, { mayCreate: false })))
       throw new OtsError('ServiceUnavailable', `${placeText(place)} is not the one that had them; see: feitian ots use`);
@@ -85,7 +85,7 @@ export async function followPlace(
     try {
       if (place ? !(await connect(place)) : present === atHome) return;
     } catch (error) {
-      // While only Nuwa fails, the present connections stay.
+      // If only Nuwa fails, keep the current connections.
       if (error instanceof OtsError) await become(unavailable(error.reason));
       else if (!opened) await become(unavailable(`${placeText(place)} does not answer: ${messageOf(error)}`));
       throw error;
@@ -120,7 +120,7 @@ export async function followPlace(
       stopping.abort();
       await loop.stop();
       await turn.catch(() => {});
-      await become(unavailable('the front is stopping'));
+      await become(unavailable('the frontend is stopping'));
     },
   };
 }

@@ -10,12 +10,13 @@ import { type FollowedPlace, isPassing, type PlaceParts } from './follow-place.t
 import { readSetting } from './locate.ts';
 import { switchPlace } from './switch-place.ts';
 
+/** RPC handlers that report and switch the database that stores the tables. */
 export function placeHandlers(parts: PlaceParts, followed: FollowedPlace): ServiceHandlers<typeof otsPlaceService> {
   const { cluster, nuwa, own, log } = parts;
   const status = async (): Promise<PlaceStatus> => {
     const { place } = await readSetting(nuwa);
-    await followed.look().catch(() => {}); // the store has the reason
-    // As after a restore of that database to a time before the switch.
+    await followed.look().catch(() => {}); // the store reports the error below
+    // This can happen after restoring the cluster's own database to a time before the switch.
     const hidden = place ? (await tableNames(own.db)).length : 0;
     const problems = hidden > 0 ? [`the cluster's own database also has ${quantity(hidden, 'table')}, which no client sees`] : [];
     try {

@@ -1,4 +1,4 @@
-/** From the setting in Nuwa to the address of a database. Passwords are derived here, and stay in this process. */
+/** Resolves the location setting in Nuwa to a database URL. Passwords are derived here, and never leave this process. */
 import { unless } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
@@ -10,7 +10,7 @@ import type { TableArchive } from '../restore/archive.ts';
 
 export interface Setting {
   readonly place: TablesPlace;
-  /** Of the node in Nuwa, if there is one. */
+  /** Version of the Nuwa node, if it exists. */
   readonly version?: number;
 }
 
@@ -28,7 +28,7 @@ export async function writeSetting(nuwa: NuwaClient, before: Setting, place: Tab
 
 export interface Located {
   readonly record: Database;
-  /** At the routers, which lead it to the primary. */
+  /** The database's URL at the routers, which forward it to the primary. */
   urlOf(user: string): string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Changes the database of the tables, in this order: prepare the new one, fence the old one, write the setting, take the fence from the new one. So a table can
- * be created in at most one of them at any time. If a front dies in between, no table can be created until somebody switches again, to either of them.
+ * Switches the tables' database, in this order: prepare the new one, fence the old one, write the setting, unfence the new one. So at most one of
+ * them accepts new tables at any time. If a frontend dies midway, no table can be created until a user switches again, to either database.
  */
 
 import { Closers } from '../../base/closers.ts';
@@ -17,16 +17,16 @@ import { locate, readSetting, writeSetting } from './locate.ts';
 
 const isSame = (a: TablesPlace, b: TablesPlace): boolean => a?.database === b?.database;
 
-/** See `use` in place-contract.ts. */
+/** See `use` in location-contract.ts. */
 export async function switchPlace(parts: PlaceParts, wanted: TablesPlace, force: boolean): Promise<void> {
   const { nuwa, log } = parts;
   const closers = new Closers();
   try {
     const lock = await nuwa.lock(PLACE_LOCK_PATH);
-    closers.add(() => lock.release().catch(() => {})); // it ends with the session
+    closers.add(() => lock.release().catch(() => {})); // the lock also ends with the session
     const before = await readSetting(nuwa);
     const stays = isSame(before.place, wanted);
-    // With the new address, in case the router has moved.
+    // If the database stays the same, use the new address, in case the router has moved.
     const present = stays ? wanted : before.place;
     const from = await openPlace(parts, present, closers, { mayCreate: false }).catch((error) => {
       if (stays || !hasCode(error, 'ResourceNotFoundException')) throw error;

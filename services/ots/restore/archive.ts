@@ -1,4 +1,4 @@
-/** The archive of the database that has the tables, and which moments it can bring back. */
+/** The WAL archive of the tables' database, and the points in time that it can restore. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
 import { joined, readSeries, type Span, spanFor, spansOf } from '../../archive/client.ts';
@@ -11,38 +11,38 @@ export interface TableArchive {
   /** The name under which the database is archived. Other databases may share the store. */
   readonly cluster: string;
   readonly keepMs: number;
-  /** Of a superuser, in the database that has the tables. */
+  /** A superuser's URL for the tables' database. */
   readonly adminUrl: string;
   /** The command that makes the archive keep this many days. */
   keepCommand(days: number): string;
 }
 
-/** A moment, and the files that it is restored from. The archive grows, so these are fixed first: then every replay ends with the same commit. */
+/** A point in time, with the files to restore it from. They are pinned because the archive grows, so every replay ends at the same commit. */
 export interface Moment {
   readonly ms: number;
-  /** It is the end of `lastSegment`, and `ms` says only about when that was. */
+  /** The restore point is the end of `lastSegment`, and `ms` is only approximate. */
   readonly isLatest: boolean;
   readonly series: string;
   readonly base: string;
   readonly lastSegment: string;
 }
 
-/** A client waits meanwhile. Storing a file of the log usually takes less than a second. */
+/** Short, because a client is waiting. Archiving a WAL file usually takes less than a second. */
 const FLUSH = { msMax: 15_000, everyMs: 100 };
 
 const inUtc = (ms: number): string => new Date(ms).toISOString();
 
 const seriesOf = async ({ store, cluster }: TableArchive) => (await readSeries(store)).filter((each) => each.cluster === cluster);
 
-/** The newest moments that have no gap between them. Undefined before the first base backup. */
+/** The newest gapless range of restorable time. Undefined before the first base backup. */
 export const newestMoments = async (archive: TableArchive): Promise<{ fromMs: number; toMs: number } | undefined> =>
   joined(spansOf(await seriesOf(archive))).at(-1);
 
-/** Has Postgres hand over its newest log, which it would otherwise do within a minute. @returns whether all commits so far are in the archive */
+/** Makes Postgres archive its newest WAL now, rather than within a minute. @returns whether all commits so far are in the archive */
 export async function flush(archive: TableArchive): Promise<boolean> {
   const { db, close } = openDatabase(archive.adminUrl, { connectionsMax: 1 });
   const closeSegment = async (): Promise<string> => {
-    // Without a change, Postgres would not close the file.
+    // Without a write, Postgres would not switch the segment.
     await db.execute(sql`select pg_logical_emit_message(false, 'feitian', '')`);
     return (await rows<{ segment: string }>(db, sql`select pg_walfile_name(pg_switch_wal() - 1) as segment`))[0]!.segment;
   };
@@ -54,12 +54,12 @@ export async function flush(archive: TableArchive): Promise<boolean> {
   return false;
 }
 
-/** `wanted` is not in the future. Errors: NoMoment, with the moments that can be restored. */
+/** `wanted` must not be in the future. Errors: NoMoment, listing the restorable ranges. */
 export async function fixMoment(archive: TableArchive, wanted: number | 'latest'): Promise<Moment> {
   const isLatest = wanted === 'latest';
   const isBeyond = isLatest || wanted > ((await newestMoments(archive))?.toMs ?? Number.POSITIVE_INFINITY);
   const isFlushed = isBeyond && (await flush(archive));
-  // The time of a file is some milliseconds behind the clock, so a moment just now may seem to be missing after a flush.
+  // A file's modification time lags the clock by some milliseconds, so a very recent time may seem to be missing even after a flush.
   const series = await seriesOf(archive);
   const isAtEnd = isLatest || (isFlushed && wanted > spanFor(series, 'latest').toMs);
   const span = spanFor(series, isAtEnd ? 'latest' : wanted, inUtc);

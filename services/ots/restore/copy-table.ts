@@ -24,7 +24,7 @@ async function sourceIn(past: Queryable, state: RestoreState): Promise<Table> {
   return source;
 }
 
-/** Copies items while the step has time, and opens the new table to clients after the last one. The cursor is the key of the last item. */
+/** Copies items from the replayed database until the step's time is up, then opens the new table if it is complete. The cursor is the last key. */
 export async function copyTable(
   { store: { db }, log }: Front,
   { id, state, past }: { id: string; state: RestoreState; past: Queryable },
@@ -43,7 +43,7 @@ export async function copyTable(
     const range = after === undefined ? WHOLE : rangeAfter(WHOLE, after);
     const { found, rest } = await readRange(past, { tableId: source.id, range, most: pace.atOnce(ITEMS_AT_ONCE) });
     const places = found.map(({ key }) => ({ tableId: target.id, key }));
-    // A late repetition of a step must not change a table that clients use already.
+    // A delayed retry of a step must not change a table that clients already use.
     const decide: Write['decide'] = (before, [table]) => (table!.isCreating ? found.map(({ item }) => item) : before);
     const [written] = found.length > 0 ? await writeAll(db, [{ places, decide }]) : [];
     if (written instanceof Error) throw written;
@@ -58,7 +58,7 @@ export async function copyTable(
   const wanted = (await readUsage(past, source.id)).get(0)?.items ?? 0;
   await changeTable(db, target, async (table, tx) => {
     if (!table.isCreating) return table;
-    // After a failover or a restore of the database, it may lack items that earlier steps have written.
+    // After a failover or a restore of the database, the new table may lack items that earlier steps wrote.
     const items = (await readUsage(tx, target.id)).get(0)?.items ?? 0;
     if (items !== wanted) throw failed(`the new table has ${quantity(items, 'item')} and not ${wanted}; restore it again`);
     await updateTask(tx, id, { ends: true });

@@ -5,14 +5,14 @@ import { type Queryable, rows } from '../../base/database.ts';
 import type { Machine } from '../machine.ts';
 import type { TableArchive } from './archive.ts';
 
-/** The archive of the cluster's own database, if that is archived now. */
+/** The archive of the cluster's own database, if archiving is enabled. */
 export async function ownArchive(
   machine: Pick<Machine, 'ownArchive'>,
   { cluster, url, db }: { cluster: string; url: string; db: Queryable },
 ): Promise<TableArchive | undefined> {
   const settings = machine.ownArchive();
   if (!settings) return undefined;
-  // The settings stay in the directory of a cluster that has changed to the server of FEITIAN_DATABASE_URL.
+  // Stale archive settings remain in the directory of a cluster that has switched to the server at FEITIAN_DATABASE_URL.
   const [server] = await rows<{ command: string }>(db, sql`select current_setting('archive_command') as command`);
   if (!server!.command.includes(REQUESTS_DIRECTORY)) return undefined;
   const keepCommand = (days: number): string => `feitian archive start PLACE --keep ${days}d`;

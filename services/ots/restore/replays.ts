@@ -1,6 +1,6 @@
 /**
- * The Postgres servers in which this front has replayed the archive, one for each restore. A replay takes much longer than a step, so it runs beside the steps.
- * It is closed when its task has ended, which may happen on another front, or when no step has asked for it for a while.
+ * The temporary Postgres servers in which this frontend replays the archive, one per restore. A replay takes much longer than a step, so it runs in
+ * the background. It is closed when its task ends, possibly on another frontend, or when no step has used it for a while.
  */
 import { sql } from 'drizzle-orm';
 import type { OpenDatabase, Queryable } from '../../base/database.ts';
@@ -12,7 +12,7 @@ import type { Machine } from '../machine.ts';
 import { type Moment, spanOf, type TableArchive } from './archive.ts';
 
 const LOOK_EVERY_MS = 1_000;
-/** A restore that is paused for longer gives its disk space back, and has to replay again. */
+/** A restore that is paused for longer frees its disk space, and has to replay again. */
 const UNUSED_MS_MAX = 10 * 60_000;
 
 interface Replay {
@@ -29,7 +29,7 @@ export interface ReplayRequest {
 }
 
 export class Replays {
-  /** Tells this front from others. */
+  /** Unique id of this frontend. */
   readonly front: string = newId('front');
   readonly #machine: Pick<Machine, 'openPast'>;
   readonly #log: Logger;
@@ -40,14 +40,14 @@ export class Replays {
     this.#log = log;
   }
 
-  /** Begins the replay of a task, unless it has begun. @returns the database as it was. Errors: those of `Machine.openPast`. */
+  /** Starts a task's replay if necessary. @returns the database as of the restore point. Errors: those of `OtsHost.openReplay`. */
   async of(task: string, request: ReplayRequest): Promise<Queryable> {
     const replay = this.#byTask.get(task) ?? this.#begin(task, request);
     replay.usedAtMs = performance.now();
     return (await replay.opened).db;
   }
 
-  /** Resolves when the server and the files of this task are gone. */
+  /** Resolves when the task's server has stopped and its files are deleted. */
   async drop(task: string): Promise<void> {
     const replay = this.#byTask.get(task);
     if (!replay) return;
@@ -61,7 +61,7 @@ export class Replays {
       .finally(() => this.#byTask.delete(task)));
   }
 
-  /** Call it after an error. If the replay has failed or its Postgres has died, the next step begins another. */
+  /** Call this after an error. If the replay has failed or its Postgres has died, the next step starts a new one. */
   async dropIfBroken(task: string): Promise<void> {
     await this.#byTask
       .get(task)

@@ -9,7 +9,7 @@ export interface RestoreState {
   readonly target: { readonly id: number; readonly name: string };
   readonly moment: Moment;
   readonly overrides: Overrides;
-  /** The front that has replayed the archive. Others leave the steps to it, which only saves work: any two replays give the same items. */
+  /** Lease of the frontend that replays the archive. Other frontends skip the steps. This only saves work: all replays give the same items. */
   readonly holder?: { readonly front: string; readonly untilMs: number };
 }
 

@@ -3,12 +3,12 @@ import type { Queryable } from '../../base/database.ts';
 import { tasks } from '../tables.ts';
 import type { Task } from './tasks.ts';
 
-/** Another step has changed or ended the task since it was read. */
+/** Thrown when a concurrent step has changed or ended the task since it was read. */
 export class Overtaken extends Error {
-  override readonly name = 'Overtaken';
+  override readonly name = 'TaskConflict';
 }
 
-/** Changes a task only if it is still as it was read. So of two steps that do the same work, one counts. Errors: Overtaken. */
+/** Compare-and-set of a task's state, so that only one of two concurrent steps takes effect. Errors: TaskConflict. */
 export async function advanceTask<State>(
   db: Queryable,
   task: Task<State>,

@@ -1,4 +1,4 @@
-/** The definitions of tables. No front keeps them, so a change holds everywhere as soon as it is made. */
+/** Table definitions in Postgres. Frontends do not cache them, so a change takes effect everywhere at once. */
 import { eq, gt, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { OtsError } from '../contract.ts';
@@ -9,10 +9,10 @@ import { leftovers, limits, tables } from '../tables.ts';
 import { integers, texts } from './columns.ts';
 import { followDefinition } from './streams.ts';
 
-/** The first half of the ids of our advisory locks; the second is the id of a table. An arbitrary number, but the same in every version. */
+/** The first key of our advisory locks; the second is a table id. Arbitrary, but the same in every version. */
 const LOCKS = sql.raw('7203682');
 
-/** The tokens of transactions are items of a table that clients don't see. So they are locked, written and removed like all others. */
+/** The idempotency tokens of transactions are items of this hidden table. So they are locked, written and expired like all other items. */
 export const TOKENS: Table = {
   id: 0,
   name: 'tokens of transactions',
@@ -41,16 +41,16 @@ export async function findTables(db: Queryable, names: readonly string[]): Promi
   return names.map((name) => byName.get(name));
 }
 
-/** By name. */
+/** Sorted by name. */
 export async function listTables(db: Queryable, after = ''): Promise<Table[]> {
   const name = sql`${tables.name} collate "C"`;
   return (await db.select().from(tables).where(gt(name, after)).orderBy(name)).map(toTable);
 }
 
-/** Keeps the definitions of these tables as they are until the transaction ends. @returns those that still exist */
+/** Takes shared locks, so that these definitions cannot change until the transaction ends. @returns the tables that still exist */
 export async function holdTables(tx: Queryable, ids: readonly number[]): Promise<Map<number, Table>> {
   const sorted = integers([...new Set(ids)].sort((a, b) => a - b));
-  // Unlike the lock of a row, this one is fair: a stream of writers cannot keep a change waiting.
+  // Unlike a row lock, an advisory lock is fair: a stream of writers cannot starve a change of the definition.
   await tx.execute(sql`select pg_advisory_xact_lock_shared(${LOCKS}, id) from unnest(${sorted}) as id`);
   const found = await rows<Row>(tx, sql`select id, name, definition from ots.tables where id = any(${sorted})`);
   return new Map([TOKENS, ...found.map(toTable)].map((table) => [table.id, table]));
@@ -70,8 +70,8 @@ export async function insertTable(tx: Queryable, name: string, definition: Defin
 }
 
 /**
- * Replaces the definition of a table, or deletes the table if `change` returns undefined. No writer is under way meanwhile. `change` may run more than once.
- * Errors: ResourceNotFoundException.
+ * Replaces a table's definition, or deletes the table if `change` returns undefined. An exclusive lock keeps writers out. `change` may run more than
+ * once. Errors: ResourceNotFoundException.
  */
 export function changeTable<Changed extends Table | undefined>(
   db: Database,
@@ -102,13 +102,13 @@ export function changeTable<Changed extends Table | undefined>(
   });
 }
 
-/** For a table without items. */
+/** Marks all indexes as backfilled, which is correct for an empty table. */
 const allFilled = <T extends Definition>(table: T): T => ({
   ...table,
   indexes: table.indexes.map((index) => ({ ...index, isFilled: true })),
 });
 
-/** By the id of the index; 0 is the table itself. */
+/** Item counts and sizes by index id; 0 is the table itself. */
 export async function readUsage(db: Queryable, tableId: number): Promise<Map<number, Usage>> {
   const found = await rows<Usage & { id: number }>(
     db,

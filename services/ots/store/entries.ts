@@ -1,4 +1,4 @@
-/** The entries of indexes, and the counts in `usage`. */
+/** Writes the entries of secondary indexes, and the counters in `usage`. */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
@@ -15,7 +15,7 @@ export interface Entry {
   readonly bytes: number;
 }
 
-/** What a table (index 0) or an index has gained. */
+/** A change in the item count and size of a table (index 0) or an index. */
 export interface Gain {
   readonly tableId: number;
   readonly indexId: number;
@@ -23,7 +23,7 @@ export interface Gain {
   readonly bytes: number;
 }
 
-/** Of `usage`. More of them make writers wait less, and reading it slower. */
+/** Rows per counter in `usage`. More slots reduce lock contention between writers, but slow down reads. */
 const SLOTS = 16;
 
 export function entryOf(table: Table, index: Index, itemKey: string, item: Item | undefined): Entry | undefined {
@@ -34,7 +34,7 @@ export function entryOf(table: Table, index: Index, itemKey: string, item: Item 
 const places = (entries: readonly Entry[]) =>
   sql`${integers(entries.map(({ tableId }) => tableId))}, ${integers(entries.map(({ indexId }) => indexId))}, ${texts(entries.map(({ key }) => key))}`;
 
-/** An index that is being filled may lack an entry, or have it already. So only what these two statements really change is counted. */
+/** An index that is backfilling may lack an entry, or have it already. So this and `addEntries` count only the rows that they change. */
 export async function removeEntries(tx: Queryable, entries: readonly Entry[]): Promise<Gain[]> {
   if (entries.length === 0) return [];
   return rows<Gain>(

@@ -1,4 +1,4 @@
-/** Removes items whose time to live has passed. */
+/** Removes items whose TTL has passed. */
 import type { Database, Queryable } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
 import { expiryIndex, type Table } from '../core/table.ts';
@@ -7,10 +7,10 @@ import { placeOf, rangeOf } from './keys.ts';
 import { type Found, readRange } from './read.ts';
 import { type MaybeItem, type Write, writeAll } from './write.ts';
 
-/** As in DynamoDB, an older time is taken for a mistake, such as a duration or 0, and its item stays. */
+/** As in DynamoDB, an older expiry time is treated as a mistake, such as a duration or 0, and its item stays. */
 const AGE_S_MAX = 5 * 365 * 86_400;
 
-/** The first of them, the oldest first. */
+/** Up to `limit` expired items, oldest first. */
 export async function findExpired(db: Queryable, table: Table, nowMs: number, most: number): Promise<Found[]> {
   const index = expiryIndex(table);
   if (!index) return [];
@@ -33,13 +33,13 @@ export async function expire(
   const timeOf = (item: MaybeItem): string | undefined => attribute(item, index.sort[0]!.name)?.N;
   const write: Write = {
     places: found.map(({ item }) => placeOf(table, item)),
-    // Since the items were found, one may have got a later time, or the table another setting.
+    // Since the items were found, an item's expiry time or the table's TTL setting may have changed.
     decide: (before, [now]) =>
       before.map((item, i) => (expiryIndex(now!)?.id === index.id && timeOf(item) === timeOf(found[i]!.item) ? undefined : item)),
     isExpiry: true,
   };
   const [written] = await writeAll(db, [write]);
-  if (!written || written instanceof Error) return undefined; // the table is gone
+  if (!written || written instanceof Error) return undefined; // the table was deleted
   const removed = written.before.filter((item, i): item is Item => item !== undefined && !written.after[i]);
   return { items: removed.length, bytes: removed.reduce((sum, item) => sum + itemBytes(item), 0) };
 }

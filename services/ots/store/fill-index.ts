@@ -7,11 +7,11 @@ import { addEntries, addUsage, entryOf } from './entries.ts';
 export interface Filled {
   readonly items: number;
   readonly bytes: number;
-  /** The key of the last item. Undefined: no item was left, or the index is gone. */
+  /** The key of the last item; undefined if no item was left, or the index was deleted. */
   readonly last?: string | undefined;
 }
 
-/** Gives the next items behind the key `after` their entries in a new index. Writers of these items wait meanwhile, so no entry is out of date. */
+/** Backfills a new index with the next items after the key `after`. Their writers wait meanwhile, so no entry is stale. */
 export function fillIndex(db: Database, tableId: number, indexId: number, after: string, most: number): Promise<Filled> {
   return inTransaction(db, async (tx) => {
     const table = (await holdTables(tx, [tableId])).get(tableId);

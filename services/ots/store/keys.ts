@@ -1,11 +1,11 @@
 /**
- * The place of an item, or of an entry of an index, is one string of bytes. Queries, scans and their segments all read a range of these. Here they are in hex,
- * which has the same order.
+ * Order-preserving key encoding. The address of an item or an index entry is a table id and a byte string, and queries and scans read ranges of
+ * these. Here they are in hex, which has the same order.
  *
  *     item    SHA-256 of the partition key | sort key
- *     entry   SHA-256 of the partition key | sort key | SHA-256 of the item's place
+ *     entry   SHA-256 of the partition key | sort key | SHA-256 of the item's key
  *
- * The hash spreads partitions evenly over the segments of a scan, and keeps the longest keys below Postgres's limit of 2,704 bytes for a row of an index.
+ * The hash spreads partitions evenly over scan segments, and keeps the longest keys below Postgres's limit of 2,704 bytes per index row.
  */
 import { hash } from 'node:crypto';
 import type { Item, Value } from '../contract.ts';
@@ -19,13 +19,13 @@ export interface Place {
   readonly key: string;
 }
 
-/** `from` is in it, and `to` is not. */
+/** `from` is inclusive, `to` is exclusive. */
 export interface Range {
   readonly from: string;
   readonly to: string;
 }
 
-/** Behind every hash. */
+/** Sorts after every hash. */
 const END = 'ff'.repeat(33);
 export const WHOLE: Range = { from: '', to: END };
 
@@ -70,10 +70,10 @@ export function rangeOf({ partition, sort }: KeyCondition): Range {
   }
 }
 
-/** The places of all items with the partition key of this one. */
+/** The key range of all items with this item's partition key. */
 export const partitionRange = ({ partition }: KeySchema, item: Item): Range => beginningWith(itemKey({ partition, sort: [] }, item));
 
-/** One of `total` equal parts of a table, from 0. */
+/** The key range of one of `total` equal segments of a parallel scan, counted from 0. */
 export function segmentRange(segment: number, total: number): Range {
   const start = (at: number): string =>
     Math.floor((at * 2 ** 32) / total)
@@ -82,7 +82,7 @@ export function segmentRange(segment: number, total: number): Range {
   return { from: start(segment), to: segment + 1 === total ? END : start(segment + 1) };
 }
 
-/** What is left of a range after the place `key`, which is in it. */
+/** The rest of a range after `key`, which must lie in it. */
 export const rangeAfter = ({ from, to }: Range, key: string, isForward = true): Range =>
   isForward ? { from: `${key}00`, to } : { from, to: key };
 
@@ -96,7 +96,7 @@ const byte = (number: number): string => number.toString(16).padStart(2, '0');
 
 const partitionOf = (values: readonly Value[]): string => hash('sha256', values.map(encode).join(''));
 
-/** Two zeros end a value, so it comes before all longer ones that begin with it. */
+/** Two zero bytes terminate a value, so it sorts before all longer values with the same prefix. */
 const encode = (value: Value): string => `${escaped(value)}0000`;
 
 function escaped(value: Value): string {
@@ -105,7 +105,7 @@ function escaped(value: Value): string {
   return bytes.includes(0) ? hex.replaceAll(/../g, (each) => (each === '00' ? '00ff' : each)) : hex;
 }
 
-/** Sign, exponent and digits. For a negative number they are inverted, and a last high byte puts it behind those that have more digits. */
+/** Sign, exponent and digits. A negative number has them inverted, and a final 0xff sorts it after negatives with more digits. */
 function orderedNumber(text: string): Buffer {
   const { isNegative, digits, exponent } = toDecimal(text);
   if (digits === '') return Buffer.of(2);

@@ -7,17 +7,17 @@ import type { Place } from './keys.ts';
 import { readItems } from './read.ts';
 import { UnknownOutcome, type Write, type Written, writeAll } from './write.ts';
 
-/** The tables in Postgres. Requests that come at the same time share statements and commits. */
+/** The tables in Postgres. Concurrent requests are batched, so they share statements and commits. */
 export interface Store {
   readonly db: Database;
   findTable(name: string): Promise<Table | undefined>;
   readItem(place: Place): Promise<Item | undefined>;
-  /** Resolves when the change is on the disk. Errors: ResourceNotFoundException, and those of `decide`. */
+  /** Resolves when the change is durable. Errors: ResourceNotFoundException, and those of `decide`. */
   write(write: Write): Promise<Written>;
 }
 
 const SETTINGS = {
-  // Every statement follows a primary key. Statistics of a table that was small a minute ago must not lead to a plan that reads all of it.
+  // Every statement uses a primary key. Stale statistics from when a table was small must not lead to a full scan.
   plan_cache_mode: 'force_generic_plan',
   enable_seqscan: 'off',
   enable_bitmapscan: 'off',
@@ -25,7 +25,7 @@ const SETTINGS = {
   enable_mergejoin: 'off',
   enable_sort: 'off',
   jit: 'off',
-  // A front that hangs keeps others from its items for at most this long.
+  // A hung frontend holds its item locks for at most this long.
   idle_in_transaction_session_timeout: '10s',
 };
 
@@ -46,7 +46,7 @@ export function openStore(db: Database): Store {
       atOnce: 2,
       most,
     });
-  // An item can have 400 KB and a transaction 100 items, so these numbers limit the memory.
+  // An item can have 400 KB and a transaction 100 items, so these batch sizes bound the memory.
   const [small, large] = [writers(100), writers(8)];
   return {
     db,

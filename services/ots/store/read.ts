@@ -1,4 +1,4 @@
-/** Reads of items. Each is one statement, so it sees one moment, and every write that was acknowledged before. */
+/** Reads items in one statement, so it sees one snapshot, which includes every acknowledged write. */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
@@ -26,16 +26,16 @@ export interface RangeRequest {
 }
 
 export interface Found {
-  /** In the table or the index that is read. */
+  /** The key in the table or index that is read. */
   readonly key: string;
   readonly item: Item;
   readonly bytes: number;
 }
 
-/** Of one statement. It returns the first item that goes beyond these bytes too. */
+/** Limits per statement. The first item that exceeds the byte limit is still returned. */
 const [ROWS_MAX, BYTES_MAX] = [1_000, 2 ** 20];
 
-/** The first items of a range, whole. @returns also the `rest` of the range, if it may have more */
+/** The first items of a range, with all attributes. @returns also the `rest` of the range, if it may have more items */
 export async function readRange(db: Queryable, request: RangeRequest): Promise<{ found: Found[]; rest?: Range }> {
   const { tableId, indexId, range, isForward = true } = request;
   const most = Math.min(request.most ?? ROWS_MAX, ROWS_MAX);
@@ -47,7 +47,7 @@ export async function readRange(db: Queryable, request: RangeRequest): Promise<{
       : sql`select e.key, i.item, i.bytes
             from (select key, item_key from ots.entries where table_id = ${tableId} and index_id = ${indexId} and ${first}) e
             join ots.items i on i.table_id = ${tableId} and i.key = e.item_key`;
-  // Postgres keeps large items apart from their rows, and only fetches those that are returned.
+  // Postgres stores large items out of line (TOAST), and fetches only those that are returned.
   const all = await rows<{ hex: string; item: string | null; bytes: number }>(
     db,
     sql`select encode(key, 'hex') as hex, bytes, case when sum(bytes) over (order by ${order}) - bytes <= ${BYTES_MAX} then item end as item
@@ -58,7 +58,7 @@ export async function readRange(db: Queryable, request: RangeRequest): Promise<{
   return isEnd ? { found } : { found, rest: rangeAfter(range, found.at(-1)!.key, isForward) };
 }
 
-/** All items of a range, some at a time. They are of one moment only if `db` is a transaction with the isolation `repeatable read`. */
+/** All items of a range, in batches. They come from one snapshot only if `db` is a `repeatable read` transaction. */
 export async function* readAll(db: Queryable, request: RangeRequest): AsyncIterable<Found[]> {
   for (let range: Range | undefined = request.range; range; ) {
     const { found, rest }: { found: Found[]; rest?: Range } = await readRange(db, { ...request, range });

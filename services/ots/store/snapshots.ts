@@ -1,6 +1,6 @@
 /**
- * One moment of the database for work that has many steps, on any front. One front keeps a transaction open and does nothing else in it. Each step opens a
- * transaction of its own that sees the same. If that front or Postgres stops, the moment is lost.
+ * Shares one Postgres snapshot between the steps of a task, on any frontend. One frontend exports it from an idle transaction, and each step imports
+ * it. If that frontend or Postgres stops, the snapshot is lost.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
@@ -8,10 +8,10 @@ import { assertInvariant } from '../../base/assert.ts';
 import { type Database, type Queryable, rows, sqlState } from '../../base/database.ts';
 import type { Snapshot } from '../core/copies/export.ts';
 
-/** Each takes one of the front's 16 connections. */
+/** Each snapshot holds one of the frontend's 16 connections. */
 export const SNAPSHOTS_MAX = 4;
 const LOOK_MS = 500;
-/** What Postgres answers for a snapshot that nobody holds; it depends on the version. */
+/** SQLSTATEs for importing a snapshot that no transaction holds. They vary by Postgres version. */
 const LOST = ['22023', '42704', '55000'];
 const ONE_MOMENT = sql`set transaction isolation level repeatable read, read only`;
 
@@ -22,15 +22,15 @@ export class SnapshotLost extends Error {
 }
 
 export interface Holder<T> {
-  /** Stores the snapshot where steps find it. `tx` shows its moment. If it throws, the snapshot is released. */
+  /** Stores the snapshot where steps can find it. `tx` reads from the snapshot. If this throws, the snapshot is released. */
   begin(snapshot: Snapshot, tx: Queryable): Promise<T>;
-  /** Asked again and again. */
+  /** Polled; the snapshot is released once this returns false. */
   isNeeded(snapshot: Snapshot): Promise<boolean>;
   /** The snapshot was lost while it was needed. */
   onLost(error: unknown): void;
 }
 
-/** Holds the present moment in the background. @returns what `begin` returns; undefined if this front holds too many */
+/** Takes a snapshot, and holds it in the background. @returns the result of `begin`; undefined if this frontend holds too many */
 export function holdSnapshot<T>(db: Database, { begin, isNeeded, onLost }: Holder<T>): Promise<T | undefined> {
   const count = (more: number): void => void heldBy.set(db, (heldBy.get(db) ?? 0) + more);
   if ((heldBy.get(db) ?? 0) >= SNAPSHOTS_MAX) return Promise.resolve(undefined);
@@ -39,7 +39,7 @@ export function holdSnapshot<T>(db: Database, { begin, isNeeded, onLost }: Holde
     let onError = reject;
     db.transaction(async (tx) => {
       await tx.execute(ONE_MOMENT);
-      // It locks no item, so a front that is only slow may keep it longer than other transactions.
+      // This transaction locks no item, so it can have a longer timeout than others, in case the frontend is only slow.
       await tx.execute(sql`set local idle_in_transaction_session_timeout = '60s'`);
       const [found] = await rows<Snapshot>(
         tx,
@@ -59,7 +59,7 @@ export function holdSnapshot<T>(db: Database, { begin, isNeeded, onLost }: Holde
   });
 }
 
-/** Errors: SnapshotLost. */
+/** Runs `read` in a transaction that imports the snapshot. Errors: SnapshotLost. */
 export function inSnapshot<T>(db: Database, { id, sees }: Snapshot, read: (tx: Queryable) => Promise<T>): Promise<T> {
   assertInvariant(/^[\w-]+$/.test(id), 'the id of a snapshot needs no escapes');
   return db.transaction(async (tx) => {

@@ -1,4 +1,4 @@
-/** The changes of a table, in the order of their commits. */
+/** Stores streams: the change records of a table, in commit order. */
 import { and, eq, isNull, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { StreamRecord } from '../core/stream-record.ts';
@@ -8,7 +8,7 @@ import { texts } from './columns.ts';
 
 export type Stream = typeof streams.$inferSelect;
 
-/** Ends and begins streams as a changed definition says. */
+/** Ends or starts a table's stream to match its changed definition. */
 export async function followDefinition(tx: Queryable, before: Table | undefined, after: Table | undefined): Promise<void> {
   if (before?.stream?.label === after?.stream?.label) return;
   if (before?.stream)
@@ -22,8 +22,8 @@ export async function followDefinition(tx: Queryable, before: Table | undefined,
 }
 
 /**
- * The row of a stream stays locked until the commit. So no record becomes visible before one with a lower number, and no reader skips any.
- * Numbers follow the clock, in microseconds. So a database that was restored to an earlier time does not give out a number again.
+ * The stream's row stays locked until the commit, so records become visible in sequence order, and no reader skips any. Sequence numbers follow the
+ * clock, in microseconds, so a database restored to an earlier time never reuses one.
  */
 export async function appendRecords(tx: Queryable, all: readonly { tableId: number; record: StreamRecord }[]): Promise<void> {
   for (const id of [...new Set(all.map(({ tableId }) => tableId))].sort((a, b) => a - b)) {
@@ -37,7 +37,7 @@ export async function appendRecords(tx: Queryable, all: readonly { tableId: numb
   }
 }
 
-/** Whether a reader can go on behind this number: it is that of a record, or of the last one that was trimmed. */
+/** Whether a reader can resume after this sequence number: it belongs to a stored record, or to the last trimmed one. */
 export async function isPosition(db: Queryable, streamId: number, sequence: number): Promise<boolean> {
   const found = await rows(
     db,
@@ -47,7 +47,7 @@ export async function isPosition(db: Queryable, streamId: number, sequence: numb
   return found.length > 0;
 }
 
-/** The position from which a reader gets this record next. Undefined: there is no such record. */
+/** The position from which a reader gets this record next; undefined if there is no such record. */
 export async function positionBefore(db: Queryable, streamId: number, sequence: number): Promise<number | undefined> {
   const [found] = await rows<{ position: number }>(
     db,

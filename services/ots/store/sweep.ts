@@ -1,4 +1,4 @@
-/** Removes what nobody can read any more. Several fronts may do this at the same time. */
+/** Garbage collection of expired tokens, old tasks and stream records, and deleted tables and indexes. Frontends may run it concurrently. */
 import { and, eq, gt, isNotNull, lt, or, sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';
 import { RECORDS_KEPT_MS } from '../core/stream-record.ts';
@@ -7,9 +7,9 @@ import { TOKENS } from './catalogue.ts';
 import { keyOf } from './columns.ts';
 import { expire } from './expire.ts';
 
-/** Of one transaction. */
+/** Rows per transaction. */
 const ROWS_MAX = 2_000;
-/** Records of exports, imports and restores. As in DynamoDB. */
+/** Retention of finished exports, imports and restores. As in DynamoDB. */
 const TASKS_KEPT_MS = 90 * 86_400_000;
 
 export async function sweep(db: Database, nowMs: number, signal?: AbortSignal): Promise<void> {
@@ -28,7 +28,7 @@ export async function sweep(db: Database, nowMs: number, signal?: AbortSignal): 
   }
 }
 
-/** Removes the first records of a stream, if they are old. @returns whether there were any */
+/** Removes a batch of stream records older than `oldest`. @returns whether there were any */
 async function trim(db: Database, id: number, oldest: ReturnType<typeof sql>): Promise<boolean> {
   const done = await rows(
     db,
@@ -41,7 +41,7 @@ async function trim(db: Database, id: number, oldest: ReturnType<typeof sql>): P
   return done.length > 0;
 }
 
-/** Removes the next items (index 0) or entries behind the key `after`. @returns the key of the last, or undefined if there were none */
+/** Removes a batch of items (index 0) or index entries after the key `after`. @returns the last key, or undefined if there were none */
 async function purge(db: Database, tableId: number, indexId: number, after: string): Promise<string | undefined> {
   const all =
     indexId === 0 ? sql`ots.items where table_id = ${tableId}` : sql`ots.entries where table_id = ${tableId} and index_id = ${indexId}`;

@@ -1,4 +1,4 @@
-/** The records of exports, imports and restores. */
+/** Stores tasks: exports, imports and restores. */
 import { and, desc, eq, isNull, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import { tasks } from '../tables.ts';
@@ -9,7 +9,7 @@ export type Task<State = unknown> = Omit<Row, 'state'> & { readonly state: State
 
 const toTask = <State>(row: Row): Task<State> => ({ ...row, state: JSON.parse(row.state) as State });
 
-/** @returns false if there is one with this id already */
+/** @returns false if a task with this id already exists */
 export async function insertTask(db: Queryable, id: string, kind: TaskKind, state: object): Promise<boolean> {
   return (
     (
@@ -30,7 +30,7 @@ export async function findTask<State>(db: Queryable, kind: TaskKind, id: string)
   return row && toTask(row);
 }
 
-/** The newest first. */
+/** Newest first. */
 export async function listTasks<State>(db: Queryable, kind: TaskKind): Promise<Task<State>[]> {
   return (await db.select().from(tasks).where(eq(tasks.kind, kind)).orderBy(desc(tasks.createdAt), tasks.id)).map(toTask<State>);
 }

@@ -1,8 +1,8 @@
 /**
- * All changes of items. One transaction serves many requests, so they share its statements and its sync. It locks and reads all their items, lets each request
- * decide in turn, and stores the result. A request that is refused changes nothing, and does not disturb the others.
+ * All item writes, with group commit: one transaction serves many requests. It locks and reads all their items, lets each request decide in turn, and
+ * stores the result. A rejected request changes nothing, and does not affect the others.
  *
- * Locks are always taken in the same order: tables, items, usage, streams, and each of these by key. So writers never deadlock.
+ * Locks are always taken in the same order: tables, items, usage, streams, each by key. So writers never deadlock.
  */
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
@@ -18,14 +18,14 @@ import { addEntries, addUsage, type Entry, entryOf, removeEntries } from './entr
 import { idOf, type Place } from './keys.ts';
 import { appendRecords } from './streams.ts';
 
-/** Undefined: there is no item. */
+/** Undefined if the item does not exist. */
 export type MaybeItem = Item | undefined;
 
-/** Changes of several items that happen together or not at all. */
+/** An atomic change of one or more items. */
 export interface Write {
-  /** No two are the same. */
+  /** Must be distinct. */
   readonly places: readonly Place[];
-  /** Gets what is at each place, and returns what shall be there. It may run more than once, and refuses with an OtsError. */
+  /** Maps the current item at each address to the new one. May run more than once. Throw an OtsError to reject the write. */
   decide(before: readonly MaybeItem[], tables: readonly Table[]): readonly MaybeItem[];
   /** See `StreamRecord`. */
   readonly isExpiry?: true;
@@ -36,7 +36,7 @@ export interface Written {
   readonly after: readonly MaybeItem[];
 }
 
-/** A locked item: as it is stored, and as the requests so far have left it. */
+/** A locked item: its stored value, and its value after the requests applied so far. */
 interface Held extends Place {
   readonly stored: MaybeItem;
   readonly storedBytes: number;
@@ -55,7 +55,7 @@ export class UnknownOutcome extends Error {
   }
 }
 
-/** After any error but UnknownOutcome, nothing has changed. @returns for each write what it did, or why it was refused */
+/** After any error but UnknownOutcome, nothing has changed. @returns the result of each write, or why it was rejected */
 export async function writeAll(db: Database, writes: readonly Write[]): Promise<(Written | OtsError)[]> {
   let isCommitting = false;
   const results = await inTransaction(db, async (tx) => {
@@ -70,7 +70,7 @@ export async function writeAll(db: Database, writes: readonly Write[]): Promise<
   return results;
 }
 
-/** The same in a transaction of the caller, who must not lock items or usage in it otherwise. */
+/** Like `writeAll`, in the caller's transaction, which must not lock items or usage in any other way. */
 export async function writeIn(tx: Queryable, writes: readonly Write[]): Promise<(Written | OtsError)[]> {
   const places = writes.flatMap((write) => write.places);
   const tables = await holdTables(
@@ -109,8 +109,8 @@ export async function writeIn(tx: Queryable, writes: readonly Write[]): Promise<
 }
 
 /**
- * A missing item cannot be locked, so an empty row is inserted in its place: the primary key then decides who creates it. The update changes nothing, but it
- * locks a row that is there, and returns its newest state. No empty row is ever committed.
+ * A missing item cannot be locked, so an empty placeholder row is inserted: the primary key then decides who creates it. For an existing row, the
+ * no-op update locks it and returns its newest state. No placeholder is ever committed.
  */
 async function lockItems(tx: Queryable, places: readonly Place[]): Promise<Map<string, Held>> {
   const sorted = [...new Map(places.map((place) => [idOf(place), place]))].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, place]) => place);

@@ -1,6 +1,6 @@
 /**
- * A step of an export or an import. The task in Postgres says how far the work is, so a step can be repeated on any front. The cursor only says how much of that
- * the workflow has counted.
+ * A step of an export or an import. Progress is stored in the task in Postgres, so any frontend can retry a step. The cursor only records how much of
+ * that progress the workflow has counted.
  */
 import { hasCode } from '../../base/errors.ts';
 import type { Pace } from '../../base/pace.ts';
@@ -11,16 +11,16 @@ import { findTask, type Task } from '../store/tasks.ts';
 import { OtsWorkError } from '../work-contract.ts';
 import type { Work } from './work.ts';
 
-/** Errors of object storage and Pangu that can pass. People see them while the work waits. */
+/** Transient errors of object storage and Pangu. Users see them while the task waits. */
 const OBSTACLES = ['Unavailable', 'DeadlineExceeded', 'Overloaded', 'Internal', 'ENOSPC', 'EDQUOT', 'EIO'];
 const FINAL = ['NoSuchBucket', 'ObjectExists', 'QuotaExceeded', 'TableNotFoundException'];
 
 export const workFailed = (message: string, cause?: unknown): OtsWorkError => new OtsWorkError('WorkFailed', message, { cause });
 
 export interface Copying<State> {
-  /** Does some of the work, and stores that in the task. @returns an obstacle, if it has met one */
+  /** Does some work, and stores the progress in the task. @returns why the task has to wait, if it does */
   advance(front: Front, task: Task<State>, pace: Pace): Promise<string | undefined>;
-  /** After the task has ended. @returns what people should know */
+  /** Called after the task has ended. @returns the final message for the user */
   conclude(front: Front, task: Task<State>): Promise<string>;
 }
 
@@ -37,10 +37,10 @@ export const copyStep =
     const task = await read();
     const { items, bytes } = task.state;
     const [countedItems = 0, countedBytes = 0] = cursor?.split(' ').map(Number) ?? [];
-    // These are below 0 when an export has begun again.
+    // These are negative when an export has restarted.
     [pace.objects, pace.bytes] = [items - countedItems, bytes - countedBytes];
     const step = { done: false, cursor: `${items} ${bytes}`, obstacle };
-    // A step that fails cannot tell its counts, so they come first.
+    // A failing step cannot report its counts, so report them first and fail in the next step.
     if (!task.endedAt || (task.failure !== null && pace.objects !== 0)) return step;
     const message = await conclude(front, task);
     if (task.failure !== null) throw workFailed(task.failure);

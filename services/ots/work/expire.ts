@@ -1,7 +1,7 @@
 import { expire } from '../store/expire.ts';
 import { ITEMS_AT_ONCE, type Work } from './work.ts';
 
-/** Removes items until none is due. */
+/** Removes expired items until none is left. */
 export const expireItems: Work = {
   async step({ store, nowMs }, work, _cursor, pace) {
     const table = await store.findTable(work.table!);

@@ -1,6 +1,6 @@
 /**
- * Writes a table as it is at one moment. Each step adds a file to a private directory in Pangu, and the last one makes objects of all files in one transaction.
- * If the moment is lost, the files are dropped and the export begins again with a new one.
+ * Exports a snapshot of a table. Each step adds a file to a private directory in Pangu, and the last step publishes all files as objects in one
+ * transaction. If the snapshot is lost, the files are dropped and the export restarts with a new one.
  */
 import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -23,7 +23,10 @@ import type { Work } from './work.ts';
 
 type Export = Task<ExportState>;
 
-/** Of the text of a file. A smaller one is written again with the next items, so that a low rate gives no more files. The larger number limits the memory. */
+/**
+ * Uncompressed size of a data file. A smaller file is rewritten with the next items, so that a low rate creates no extra files. The maximum bounds
+ * the memory.
+ */
 const [FILE_BYTES_MIN, FILE_BYTES_MAX] = [2 ** 20, 32 * 2 ** 20];
 const PUBLISH_MS = 600_000;
 
@@ -91,7 +94,7 @@ async function addFile(front: Front, task: Export, pace: Pace): Promise<undefine
     next = { ...next, manifests: await Promise.all(texts.map(([name, content]) => stage(name, content))) };
   }
   await advanceTask(front.store.db, task, next).catch(async (error) => {
-    // After other errors, the task may have the files.
+    // After any other error, the update may have been committed, so the files must stay.
     if (error instanceof Overtaken) for (const path of written) await remove(front, path);
     throw error;
   });

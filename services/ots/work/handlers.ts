@@ -18,11 +18,12 @@ const WORKS: Readonly<Record<OtsWorkKind, Work>> = {
   restore: restoreTable,
 };
 
-/** The error of a statement repeats its parameters, which are the items of users. Its cause does not. */
+/** Throws the cause, because a query error quotes its parameters, which are users' items. */
 function withoutItems(error: unknown): never {
   throw error instanceof DrizzleQueryError ? error.cause : error;
 }
 
+/** RPC handlers through which workflows run the steps of long-running work on tables. */
 export function workHandlers(front: Front): ServiceHandlers<typeof otsWorkService> {
   return {
     async step({ kind, work, cursor, ...pacing }) {

@@ -6,13 +6,13 @@ import { findTables } from '../store/catalogue.ts';
 import { holdSnapshot } from '../store/snapshots.ts';
 import { findTask } from '../store/tasks.ts';
 
-/** While a snapshot is held, Postgres cannot remove old rows of any table. So an export that is paused for longer than this begins again later. */
+/** A held snapshot stops Postgres from vacuuming any table. So an export that is paused for longer than this loses it, and restarts later. */
 export const IDLE_MS_MAX = 10 * 60_000;
 
 /**
- * Holds the present moment for an export, until it has read all items, has ended or stands still. Errors: TableNotFoundException.
- * @param store puts the snapshot into the task
- * @returns false if this front holds too many
+ * Holds a snapshot for an export, until the export has read all items, has ended or is idle. Errors: TableNotFoundException.
+ * @param store saves the snapshot in the task
+ * @returns false if this frontend holds too many snapshots
  */
 export async function holdMoment(
   { store: { db }, nowMs, log }: Front,

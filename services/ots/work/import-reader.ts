@@ -1,6 +1,6 @@
 /**
- * Reads the files of an import from the place that its task has. A packed file can only be read from its beginning, so a front keeps its reader for the next
- * step. Nothing depends on that: a new reader, or one that other fronts have overtaken, skips the records that are done.
+ * Reads the files of an import from the task's position. A compressed file can only be read from its start, so a frontend caches its reader for the
+ * next step. This is only an optimisation: a new or outdated reader skips the records that are done.
  */
 import { hasCode } from '../../base/errors.ts';
 import { type ImportState, type SourceFile, shortened } from '../core/copies/import.ts';
@@ -13,9 +13,9 @@ import { workFailed } from './copy-step.ts';
 import { csvRecords, type FileRecord, jsonRecords } from './read-records.ts';
 import { readText, UnreadableFile } from './read-text.ts';
 
-/** Of the text of one transaction. */
+/** Maximum input text per transaction. */
 const BYTES_AT_ONCE = 4 * 2 ** 20;
-/** Longer than the steps of all other fronts together. */
+/** How long an unused reader is cached: longer than the steps of all other frontends together. */
 const KEPT_MS = 60_000;
 
 export class ImportReader {
@@ -27,7 +27,7 @@ export class ImportReader {
     this.#objects = objects;
   }
 
-  /** The file after the last one that was begun. */
+  /** The next file to import, after `file`. */
   async nextFile({ source, found, file }: ImportState): Promise<SourceFile | undefined> {
     if (!this.#listing || this.#listing.after !== file?.key)
       this.#listing = { after: file?.key, files: listObjects(this.#objects, source, file?.key) };
@@ -39,7 +39,7 @@ export class ImportReader {
     }
   }
 
-  /** The next records of the file that was begun. Errors: WorkFailed. */
+  /** The next records of the current file. Errors: WorkFailed. */
   async read(table: Definition, state: ImportState, most: number): Promise<{ records: FileRecord[]; isEnd: boolean }> {
     const { source } = state;
     const [file, start] = [state.file!, state.records!];
@@ -67,7 +67,7 @@ export class ImportReader {
 
 const kept = new WeakMap<Front['store'], Map<string, { reader: ImportReader; timer: NodeJS.Timeout }>>();
 
-/** A reader has one user at a time. After an error it is dropped, because its generators have ended. It holds nothing but memory. */
+/** Lends out the task's cached reader exclusively. After an error it is dropped, because its generators have ended; it holds only memory. */
 export async function withReader(front: Front, task: string, use: (reader: ImportReader) => Promise<void>): Promise<void> {
   if (!kept.has(front.store)) kept.set(front.store, new Map());
   const readers = kept.get(front.store)!;

@@ -1,6 +1,6 @@
 /**
- * Fills a new table from objects, in the order of their keys. Each transaction writes some items and moves the task past them, so each record counts exactly once.
- * A record that is no item is counted and left out. A file that cannot be read fails the import, and the table is removed.
+ * Fills a new table from objects, in key order. Each transaction writes some items and advances the task, so each record counts exactly once. An
+ * invalid record is counted and skipped. An unreadable file fails the import, and the table is removed.
  */
 import { inTransaction } from '../../base/database.ts';
 import { unless } from '../../base/errors.ts';
@@ -25,7 +25,7 @@ import type { Work } from './work.ts';
 
 type Import = Task<ImportState>;
 
-/** Nobody else writes to the table, so a transaction can be larger than those of other work. */
+/** The table has no other writers, so a transaction can be larger than for other work. */
 const ITEMS_AT_ONCE = 1_000;
 
 export const importTable: Work = {
@@ -46,7 +46,7 @@ export const importTable: Work = {
     const task = await findTask<ImportState>(db, 'import', id);
     if (!task || task.endedAt) return;
     const failure = `${isCancelled ? 'the import was cancelled' : reason}; the table was not made`;
-    // The last step ends the task under the same lock. So a table that is whole stays.
+    // The last step ends the task under the same lock, so a complete table is never deleted.
     await changeTable(db, task.state.table, async (table, tx) => {
       const { state } = (await findTask<ImportState>(tx, 'import', id))!;
       return (await updateTask(tx, id, { state: { ...state, isCancelled }, failure })) ? undefined : table;
@@ -63,7 +63,7 @@ async function importSome(front: Front, table: Table, task: Import, reader: Impo
     state = { ...state, file, files: state.files + 1, records: 0 };
   }
   const { records, isEnd } = await reader.read(table, state, pace.atOnce(ITEMS_AT_ONCE));
-  // An exported item may be older than an index, and have another type than its key. The copy has it too, outside that index.
+  // An exported item may predate an index and not match its key type. It is imported anyway, without an entry in that index.
   const checked = state.found.isExport ? { ...table, indexes: [] } : table;
   const { items, errors, notes, bytes } = sortOut(checked, showPlace({ bucket: state.source.bucket, prefix: state.file!.key }), records);
   const next = await inTransaction(front.store.db, async (tx) => {
@@ -72,7 +72,7 @@ async function importSome(front: Front, table: Table, task: Import, reader: Impo
       items.map(({ item }) => ({ places: [placeOf(table, item)], decide: () => [item] })),
     );
     const duplicates = results.flatMap((result, i) => {
-      // Only the end of the task removes the table.
+      // A write fails only if the table was removed, which means that the task has ended.
       if (result instanceof OtsError) throw new Overtaken();
       return result.before[0] ? [`${items[i]!.where}: ${JSON.stringify(pick(items[i]!.item, keyNames(table)))}`] : [];
     });
@@ -120,7 +120,7 @@ async function finish({ store: { db } }: Front, task: Import): Promise<Import> {
     throw workFailed(
       `the manifest of the export counts ${quantity(found.items, 'item')}, but its files have ${items}. To import them anyway, name the directory data/ of the export`,
     );
-  // The items of an export have different keys.
+  // The items of an export have distinct keys.
   if (found.isExport && duplicates.count > 0)
     throw workFailed(
       `this is not the key of the exported table: ${quantity(duplicates.count, 'item')} would replace another, such as ${duplicates.first[0]}`,

@@ -1,4 +1,4 @@
-/** Cuts the text of a file into records. The same file always gives the same records, so their number is a place in it. */
+/** Splits a file's text into records. The split is deterministic, so a record count is a position in the file. */
 import { isUtf8 } from 'node:buffer';
 import { quantity } from '../../base/units.ts';
 import type { Item } from '../contract.ts';
@@ -9,9 +9,9 @@ import { type Definition, keyNames } from '../core/table.ts';
 import { type Blocks, peek, sliced, UnreadableFile } from './read-text.ts';
 
 export type FileRecord =
-  /** `where` is such as `line 7`. `toItem` refuses with an OtsError. */
+  /** `where` is a label such as `line 7`. `toItem` throws an OtsError for an invalid record. */
   | { readonly where: string; readonly bytes: number; toItem(): Item }
-  /** A guess about the file. */
+  /** A note on the detected format of the file. */
   | { readonly note: string };
 
 const MIB = 2 ** 20;
@@ -58,7 +58,7 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
   const lookAt = (bytes: number) => csvStart(start.subarray(0, bytes), start.length < bytes, named, { delimiter });
   const short = lookAt(CSV_START_BYTES);
   const { syntax, titles, skip } = short.rows.length > 1 ? short : lookAt(MIB);
-  // With names from the request, every row is an item.
+  // If the request gives the column names, every row is an item.
   let skipped = header && titles > 0 ? 0 : skip;
   if (titles > 0 && !header) yield { note: `${quantity(titles, 'line')} above the names of the columns left out` };
   if (delimiter === undefined && !['', ','].includes(syntax.delimiter))
@@ -75,7 +75,7 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
     unread = 0;
     if (!cells.problem && texts.every((cell) => cell === '')) return;
     if (names) {
-      // After a stray quote, nobody can tell which of these lines are rows.
+      // After a stray quote, the row boundaries in these lines are unknown.
       const isMisquoted = rowProblem(cells, names.length) && texts.some((cell) => /[\r\n]./s.test(cell.trimEnd()));
       if (isMisquoted) throw new UnreadableFile(`row ${row} runs over several lines, and ${problem}. Perhaps it has a stray quote`);
       const toItem = problem ? refused(problem) : itemOfRow.bind(null, table, names, texts);

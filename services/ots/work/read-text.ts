@@ -1,4 +1,4 @@
-/** The text of a file as UTF-8, however it is packed. Only a few blocks are in memory. */
+/** Streams a file's text as UTF-8, whatever its compression. Only a few blocks are in memory. */
 import { messageOf } from '../../base/errors.ts';
 
 export type Blocks = AsyncIterable<Uint8Array>;
@@ -8,11 +8,11 @@ export class UnreadableFile extends Error {
   override readonly name = 'UnreadableFile';
 }
 
-/** Zstd can make 32,000 bytes of one, and returns all that a slice gives at once. */
+/** Zstd can expand one byte to 32,000, and returns all the output of a slice at once. */
 const PACKED_SLICE_BYTES = { gzip: 64 * 1024, bzip2: 64 * 1024, zstd: 1_024 } as const;
 const UTF_16: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
-/** @returns at least the first `bytes`, unless there are fewer, and the blocks from their beginning */
+/** @returns `start`, with at least `bytes` unless the input is shorter, and `all`, the whole stream from its beginning */
 export async function peek(blocks: Blocks, bytes: number): Promise<{ start: Buffer; all: Blocks }> {
   const iterator = blocks[Symbol.asyncIterator]();
   const parts: Uint8Array[] = [];
@@ -33,7 +33,7 @@ export async function* sliced(blocks: Blocks, bytes: number): Blocks {
   for await (const block of blocks) for (let at = 0; at < block.length; at += bytes) yield block.subarray(at, at + bytes);
 }
 
-/** Without a byte-order mark. Errors: UnreadableFile, and those of `stored`. */
+/** Decompresses and decodes a file, and strips its byte-order mark. Errors: UnreadableFile, and those of `stored`. */
 export async function* readText(name: string, stored: Blocks): Blocks {
   let failure: unknown;
   async function* watched(): Blocks {
@@ -54,14 +54,14 @@ export async function* readText(name: string, stored: Blocks): Blocks {
       skipped = 0;
     }
   } catch (cause) {
-    // A file is not damaged because object storage does not answer.
+    // A failure of object storage must not be reported as a damaged file.
     if (failure || cause instanceof UnreadableFile) throw failure ?? cause;
     throw new UnreadableFile(`it is damaged or cut off (${messageOf(cause)})`, { cause });
   }
 }
 
 async function unpacked(name: string, stored: Blocks): Promise<Blocks> {
-  // Most fronts never import a table, and need not load all that jobs use.
+  // Imported lazily, because most frontends never import a table.
   const { decompress, PACKING_BYTES, packingOf } = await import('../../datasets/client.ts');
   const { start, all } = await peek(stored, PACKING_BYTES);
   const packing = packingOf(name, start);

@@ -1,4 +1,4 @@
-/** Replays the archive, and copies a table from there into the new one. */
+/** Point-in-time restore of a table: replays the archive in a temporary Postgres, and copies the table from there. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ArchiveError } from '../../archive/contract.ts';
 import { BackupError } from '../../backup/client.ts';
@@ -11,7 +11,7 @@ import { changeTable } from '../store/catalogue.ts';
 import { findTask, updateTask } from '../store/tasks.ts';
 import type { Work } from './work.ts';
 
-/** After the death of a front, another one takes over this much later. */
+/** Lease duration: if a frontend dies, another one takes over after this time. */
 const HOLD_MS = 10_000;
 const WAIT_MS = 100;
 
@@ -56,7 +56,7 @@ const replayOf = (front: Front, id: string, { moment }: RestoreState) => ({
   isOver: async () => (await findTask(front.store.db, 'restore', id))?.endedAt !== null,
 });
 
-/** @returns undefined if the time of the step is over first */
+/** Waits for `work`. @returns undefined if the step's time is up first */
 async function whileTime<T>(pace: Pace, work: Promise<T>): Promise<T | undefined> {
   let result: T | undefined;
   do result = await Promise.race([work, delay(WAIT_MS, undefined)]);

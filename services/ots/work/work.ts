@@ -3,11 +3,11 @@ import type { WorkStep } from '../../base/stepped-state.ts';
 import type { Front } from '../front.ts';
 import type { OtsWork } from '../work-contract.ts';
 
-/** One kind of long work. */
+/** One kind of long-running work on a table, done in steps. */
 export interface Work {
   /**
-   * Works while `pace` has time, and counts there what it does. It may get the same cursor again, also on another front and at the same time.
-   * Errors: WorkFailed. After any other, it is tried again.
+   * Works while `pace` has time, and reports progress to it. May be called again with the same cursor, even concurrently on another frontend. Errors:
+   * WorkFailed; any other error is retried.
    */
   step(
     front: Front,
@@ -15,9 +15,9 @@ export interface Work {
     cursor: string | undefined,
     pace: Pace,
   ): Promise<Pick<WorkStep, 'done' | 'cursor' | 'obstacle'> & { message?: string }>;
-  /** For a task whose workflow has failed or was cancelled: ends it, and removes what it has left half done. */
+  /** Ends a task whose workflow has failed or was cancelled, and removes its partial results. */
   abandon?(front: Front, request: { task: string; reason: string; isCancelled: boolean }): Promise<void>;
 }
 
-/** Of one transaction. Writers of these items wait for it. */
+/** Items per transaction. Their writers wait for that transaction. */
 export const ITEMS_AT_ONCE = 200;

@@ -1,18 +1,18 @@
-/** An export as it is stored, as clients see it, and as its manifests describe it. */
+/** The stored state of an export, its description for clients, and its manifests. */
 import { tableArn } from '../describe.ts';
 import type { ExportedTable } from './exported-table.ts';
 import { type ObjectPlace, showPlace } from './requests.ts';
 import { type Copy, type CopyState, copyArn, describeCopy, statusOf } from './task.ts';
 
-/** One moment of the database, for as long as a front holds it. */
+/** An exported Postgres snapshot. It stays valid while a frontend keeps its transaction open. */
 export interface Snapshot {
   readonly id: string;
-  /** Which transactions it sees. Postgres uses ids again after a restart, so the id alone may name another moment. */
+  /** The value of `pg_current_snapshot()`. Postgres reuses ids after a restart, so the id alone may name another snapshot. */
   readonly sees: string;
   readonly atMs: number;
 }
 
-/** A file in Pangu, which becomes the object `name` below the directory of the export. */
+/** A staged file in Pangu, which becomes the object `name` in the export's directory. */
 export interface Staged {
   readonly from: string;
   readonly name: string;
@@ -24,17 +24,17 @@ export interface DataFile extends Staged {
   readonly md5: string;
 }
 
-/** `files` have exactly the items that `snapshot` shows up to the key `after`. */
+/** Invariant: `files` contain exactly the items of `snapshot` up to the key `after`. */
 export interface ExportState extends CopyState, ObjectPlace {
-  /** As it was at the call. */
+  /** The table's definition at the time of the request. */
   readonly definition: ExportedTable;
   readonly snapshot?: Snapshot | undefined;
   readonly after?: string | undefined;
-  /** Emptied at the end. */
+  /** Cleared when the export ends. */
   readonly files: readonly DataFile[];
-  /** Set when all items are in `files`. */
+  /** Set once all items are in `files`. */
   readonly manifests?: readonly Staged[];
-  /** Whether it shows a later moment than that of the call. */
+  /** Whether the snapshot was taken later than the request. */
   readonly isLate?: boolean;
 }
 
@@ -70,14 +70,14 @@ export function describeExport(task: Export) {
   };
 }
 
-/** For people, at the end. */
+/** Human-readable summary of a finished export. */
 export function exportMessage(task: Export): string {
   const { bucket, table, snapshot, isLate } = task.state;
   const late = isLate ? '\nThat is later than the request, because the export had to wait or to begin again.' : '';
   return `${showPlace({ bucket, prefix: directoryOf(task) })} has ${table.name} as it was at ${new Date(snapshot!.atMs).toISOString()}${late}`;
 }
 
-/** The texts of the manifests, by their names. */
+/** The contents of the manifest files, by file name. */
 export function manifestsOf(task: Export, nowMs: number): Record<string, string> {
   const { table, definition, bucket, prefix, snapshot, files, items, bytes } = task.state;
   const directory = directoryOf(task);

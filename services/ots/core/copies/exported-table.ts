@@ -1,12 +1,12 @@
-/** What the manifest of an export says about the table itself, so that an import can make the same one. DynamoDB's manifests lack this. */
+/** The table definition in an export's manifest, so that an import can recreate the table. DynamoDB's manifests lack this. */
 import { z } from 'zod';
 import { describeAttributes, describeIndexes, describeKeys } from '../describe.ts';
 import { type Definition, expiryIndex, keyNames, visibleIndexes } from '../table.ts';
 
 export const exportedTableSchema = z.object({
-  /** The request `CreateTable`, without a name. */
+  /** The `CreateTable` request, without the table name. */
   parameters: z.record(z.string(), z.unknown()),
-  /** Such as `a stream`. */
+  /** Human-readable features of the table, such as `a stream`. */
   features: z.array(z.string().max(300)).max(50),
 });
 

@@ -1,9 +1,9 @@
-/** An import as it is stored, and as clients and people see it. */
+/** The stored state of an import, and its description for clients and users. */
 import { quantity } from '../../../base/units.ts';
 import type { ImportSource } from './requests.ts';
 import { type Copy, type CopyState, copyArn, describeCopy, statusOf } from './task.ts';
 
-/** An object in the version that was found. */
+/** A source object, pinned to the version that was listed. */
 export interface SourceFile {
   readonly key: string;
   readonly size: number;
@@ -11,31 +11,31 @@ export interface SourceFile {
   readonly modifiedAtMs: number;
 }
 
-/** How often something happened, and the first cases. */
+/** A count of occurrences, with the first few as examples. */
 export interface Tally {
   readonly count: number;
   readonly first: readonly string[];
 }
 
-/** It changes in the transaction that writes the items. So the table has exactly the records up to `file` and `records`, and each was counted once. */
+/** Updated in the transaction that writes the items. So the table has exactly the records up to `file` and `records`, each counted once. */
 export interface ImportState extends CopyState {
   readonly source: ImportSource;
-  /** `TableCreationParameters`, only to be shown. */
+  /** The request's `TableCreationParameters`, kept only for display. */
   readonly parameters: unknown;
-  /** What the call found. Newer objects are no part of the import. `items` is what the manifest of an export promises. */
+  /** The source objects at the time of the request; newer ones are ignored. `items` is the count in an export's manifest. */
   readonly found: { readonly files: number; readonly newestMs: number; readonly isExport: boolean; readonly items?: number | undefined };
-  /** What the exported table had, and this one has not. */
+  /** Features of the exported table that the new table lacks. */
   readonly lacks?: readonly string[] | undefined;
-  /** The last file that was begun, and how many files that makes. */
+  /** The last file that was started. `files` counts the files started so far. */
   readonly file?: SourceFile;
   readonly files: number;
-  /** How many records of `file` are done. Undefined: all. */
+  /** How many records of `file` are done; undefined if all are. */
   readonly records?: number | undefined;
   /** Items that were not imported. */
   readonly errors: Tally;
   /** Items that replaced an earlier one with the same key. */
   readonly duplicates: Tally;
-  /** What was guessed about a file. */
+  /** Notes on the detected format of files. */
   readonly notes: Tally;
   /** Whether all files were read. */
   readonly isRead?: boolean;
@@ -44,7 +44,7 @@ export interface ImportState extends CopyState {
 export type Import = Copy<ImportState>;
 
 export const NONE: Tally = { count: 0, first: [] };
-/** The cases go into the history of the workflow, so they are few and short. */
+/** The examples go into the workflow history, so they are few and short. */
 const [CASES_MAX, CASE_LENGTH_MAX] = [10, 1_500];
 
 export const tallied = ({ count, first }: Tally, cases: readonly string[]): Tally => ({
@@ -52,14 +52,14 @@ export const tallied = ({ count, first }: Tally, cases: readonly string[]): Tall
   first: [...first, ...cases.slice(0, CASES_MAX - first.length).map(shortened)],
 });
 
-/** Text from a file can have NUL, which Postgres cannot store. */
+/** Truncates text from a file, and escapes NUL, which Postgres cannot store. */
 export const shortened = (text: string): string =>
   (text.length > CASE_LENGTH_MAX ? `${text.slice(0, CASE_LENGTH_MAX)}…` : text).replaceAll('\0', '\\0');
 
 /** How many items the table has. */
 export const importedBy = ({ items, errors, duplicates }: ImportState): number => items - errors.count - duplicates.count;
 
-/** A table into which only errors came is removed, so that the import can be tried again under the same name. */
+/** A table that received only errors is removed, so that the import can be retried under the same name. */
 export const keepsTable = (state: ImportState): boolean => importedBy(state) > 0 || state.errors.count === 0;
 
 function linesOf({ count, first }: Tally, title: string): string[] {
@@ -67,7 +67,7 @@ function linesOf({ count, first }: Tally, title: string): string[] {
   return count === 0 ? [] : [`${title}:`, ...[...first, ...more].map((line) => `  ${line}`)];
 }
 
-/** For people, when all files were read. */
+/** Human-readable summary, once all files have been read. */
 export function importMessage(state: ImportState): string {
   const { table, files, errors, duplicates, notes, lacks } = state;
   const read = quantity(files, 'file');
@@ -111,7 +111,7 @@ export function describeImport(task: Import) {
     ImportedItemCount: isRemoved ? 0 : importedBy(state),
     ErrorCount: state.errors.count,
     FailureCode: failure === null ? undefined : state.isRead ? 'ItemValidationError' : state.isCancelled ? 'Cancelled' : 'ImportFailed',
-    // Our own fields, which Amazon's clients leave out.
+    // Feitian extensions, which Amazon's clients drop.
     DuplicateItemCount: state.duplicates.count,
     Message: state.isRead ? importMessage(state) : undefined,
   };

@@ -1,4 +1,4 @@
-/** The requests `ExportTableToPointInTime` and `ImportTable`. */
+/** Parses the requests `ExportTableToPointInTime` and `ImportTable`. */
 import { invalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { asNumber, asText } from '../json.ts';
@@ -18,18 +18,18 @@ export interface ExportRequest extends ObjectPlace {
 }
 
 export interface ImportSource extends ObjectPlace {
-  /** Our own field `WholeNames`: the prefix `a` means the object `a` and those below `a/`, but not `ab`. */
+  /** Feitian's extension `WholeNames`: the prefix `a` matches the object `a` and those below `a/`, but not `ab`. */
   readonly hasWholeNames: boolean;
   readonly format: 'DYNAMODB_JSON' | 'CSV';
-  /** Only shown. The first bytes of each file decide. */
+  /** For display only: compression is detected from the first bytes of each file. */
   readonly compression: string;
   readonly delimiter?: string | undefined;
-  /** With it, the first row of each file is an item too. */
+  /** Column names. If given, the first row of each file is an item too. */
   readonly header?: readonly string[] | undefined;
 }
 
 const BUCKET = /^[a-z0-9A-Z][\w.-]*$/;
-/** A key has up to 1,024 bytes, and an export adds its own names. */
+/** An object key has up to 1,024 bytes, and an export appends its own file names to the prefix. */
 const [KEY_BYTES_MAX, EXPORT_PREFIX_BYTES_MAX] = [1_024, 900];
 const NO_ION = 'Feitian does not support the format ION. Use DYNAMODB_JSON';
 
@@ -56,7 +56,7 @@ export function parseExport(fields: Fields): ExportRequest {
   return { ...place, tableName: tableNameOfArn(fields, 'TableArn'), atMs };
 }
 
-/** All but `TableCreationParameters`. */
+/** Parses all of `ImportTable` except `TableCreationParameters`. */
 export function parseImportSource(fields: Fields): ImportSource {
   fields.need('S3BucketSource', 'InputFormat', 'TableCreationParameters');
   const format = fields.oneOf('InputFormat', ['DYNAMODB_JSON', 'ION', 'CSV'])!;

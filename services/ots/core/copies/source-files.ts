@@ -11,9 +11,9 @@ export const exportOf = (key: string): string | undefined => OF_EXPORT.exec(key)
 export const isMeant = ({ prefix, hasWholeNames }: ImportSource, key: string): boolean =>
   !hasWholeNames || key === prefix || key.startsWith(asDirectory(prefix));
 
-/** Empty objects have none, such as those that stand for directories. Neither have the manifests of an export. */
+/** Whether an object can contain items: it is neither empty, like a directory marker, nor a manifest of an export. */
 export const hasItems = ({ key, size }: SourceFile): boolean => size > 0 && OF_EXPORT.exec(key)?.[2] === undefined;
 
-/** The key on which a caller needs a right. The last segment of a prefix is only the beginning of names, so a right on that name is not enough. */
+/** The key on which the caller needs a right. A prefix's last segment also matches longer names, so a right on that name is not enough. */
 export const coveringKey = ({ prefix, hasWholeNames }: ImportSource): string =>
   hasWholeNames ? prefix : prefix.slice(0, prefix.lastIndexOf('/') + 1);

@@ -1,4 +1,4 @@
-/** What the records of exports and imports share. Later versions must be able to read them. */
+/** The stored state shared by exports and imports, together called *copies*. Later versions must be able to read it. */
 import { tableArn } from '../describe.ts';
 
 export type CopyKind = 'export' | 'import';
@@ -6,15 +6,15 @@ export type CopyKind = 'export' | 'import';
 export interface CopyState {
   readonly table: { readonly id: number; readonly name: string; readonly uuid: string };
   readonly token?: string | undefined;
-  /** A hash of the request, which a repeated one must have too. */
+  /** Hash of the request. A retry with the same token must match it. */
   readonly fingerprint: string;
-  /** Read so far. */
+  /** Items and bytes read so far. */
   readonly items: number;
   readonly bytes: number;
   readonly isCancelled?: boolean;
 }
 
-/** The fields of a task of store/tasks.ts. */
+/** An export or import task; mirrors `Task` of store/tasks.ts. */
 export interface Copy<State extends CopyState = CopyState> {
   readonly id: string;
   readonly state: State;

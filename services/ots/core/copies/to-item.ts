@@ -1,4 +1,4 @@
-/** Makes items of the lines and rows of files. Each function refuses with an OtsError. */
+/** Converts JSON lines and CSV rows of imported files to items. Invalid input throws an OtsError. */
 import type { Item } from '../../contract.ts';
 import { invalid } from '../errors.ts';
 import { parseWholeItem } from '../requests/item-write.ts';
@@ -15,7 +15,7 @@ export function itemOfLine(line: string): Item {
   return parseWholeItem(json.Item, 'single');
 }
 
-/** Why these names of columns cannot be those of items of the table. */
+/** Why these column names cannot describe items of the table; undefined if they can. */
 export function headerProblem(table: Definition, names: readonly string[]): string | undefined {
   const missing = keyNames(table).find((name) => !names.includes(name));
   if (missing !== undefined)
@@ -25,7 +25,7 @@ export function headerProblem(table: Definition, names: readonly string[]): stri
   return twice === undefined ? undefined : `two columns have the name ${JSON.stringify(twice)}`;
 }
 
-/** As in DynamoDB, the keys of the table and its indexes have their types, all else is a string, and an empty cell gives no attribute. */
+/** As in DynamoDB, key attributes get their declared types, all others are strings, and an empty cell gives no attribute. */
 export function itemOfRow({ attributes }: Definition, names: readonly string[], cells: readonly string[]): Item {
   if (names.every((name, i) => name === cells[i]!.trim())) throw invalid('it repeats the names of the columns');
   const entries = names.flatMap((name, i) => {

@@ -1,4 +1,4 @@
-/** Conditions on an item, and whether they hold. A missing attribute equals nothing, and has no order. */
+/** Evaluates condition expressions on an item. A missing attribute equals nothing, and has no order. */
 import type { Item, Value } from '../../contract.ts';
 import { bytesOf, compare, isEqual, isSetType, typeOf } from '../value.ts';
 import { type Path, valueAt } from './path.ts';
@@ -54,7 +54,7 @@ const PASSES: Readonly<Record<Operator, (subject: Found, others: readonly Found[
   contains: (a, [part]) => a !== undefined && part !== undefined && contains(a, part),
 };
 
-/** Where a string is in a string, or bytes in bytes. Otherwise -1. */
+/** Index of a substring in a string, or of bytes in a binary value; otherwise -1. */
 function positionIn(whole: Found, part: Found): number {
   if (whole?.S !== undefined && part?.S !== undefined) return whole.S.indexOf(part.S);
   return whole?.B !== undefined && part?.B !== undefined ? bytesOf(whole).indexOf(bytesOf(part)) : -1;

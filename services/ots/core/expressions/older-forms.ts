@@ -1,4 +1,4 @@
-/** The fields that DynamoDB had before expressions, such as `Expected` and `AttributeUpdates`. They become the same conditions and actions. */
+/** Translates DynamoDB's legacy parameters, such as `Expected` and `AttributeUpdates`, into the conditions and actions of expressions. */
 import type { Value } from '../../contract.ts';
 import { EarlyRefusal, invalid, invalidParameter } from '../errors.ts';
 import type { Fields } from '../fields.ts';
@@ -12,7 +12,7 @@ import type { Action } from './update.ts';
 const ORDERED: readonly ValueType[] = ['S', 'N', 'B'];
 const MEMBERS: readonly ValueType[] = [...ORDERED, 'BOOL', 'NULL'];
 
-/** With the number of values that each takes, and their types. */
+/** For each legacy operator: its equivalent, how many values it takes, and their allowed types. */
 const OPERATORS = new Map<string, readonly [Operator, number | 'several', (readonly ValueType[])?]>([
   ['EQ', ['=', 1]],
   ['NE', ['<>', 1]],
@@ -29,7 +29,7 @@ const OPERATORS = new Map<string, readonly [Operator, number | 'several', (reado
   ['NOT_CONTAINS', ['contains', 1, MEMBERS]],
 ]);
 
-/** Of `Expected`, `QueryFilter` or `ScanFilter`, with `ConditionalOperator`. */
+/** Translates `Expected`, `QueryFilter` or `ScanFilter`, with `ConditionalOperator`. */
 export function olderCondition(fields: Fields, field: string): Condition | undefined {
   const [count, operator] = [fields.entries(field)?.length ?? 0, fields.text('ConditionalOperator')];
   if (operator !== undefined) {
@@ -89,7 +89,7 @@ function comparison(name: string, word: string, values: readonly Value[]): Condi
   return word === 'NOT_CONTAINS' ? { kind: 'NOT', parts: [test] } : test;
 }
 
-/** Of `AttributeUpdates`. */
+/** Translates `AttributeUpdates`. */
 export function olderActions(fields: Fields): Action[] {
   const refuse = (problem: string): never => {
     throw new EarlyRefusal(invalidParameter(problem).reason);
@@ -107,7 +107,7 @@ export function olderActions(fields: Fields): Action[] {
   });
 }
 
-/** Of `AttributesToGet`. */
+/** Translates `AttributesToGet`. */
 export function olderProjection(fields: Fields): Path[] | undefined {
   const names = fields.list('AttributesToGet', { min: 1 })?.map(asText);
   fields.check();

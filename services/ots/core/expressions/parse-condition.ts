@@ -1,4 +1,4 @@
-/** `OR` binds least, then `AND`, then `NOT`. */
+/** Recursive descent parser for condition expressions. Precedence, lowest first: `OR`, `AND`, `NOT`. */
 import type { Value } from '../../contract.ts';
 import { VALUE_TYPES } from '../parse-value.ts';
 import { compare, typeOf, type ValueType } from '../value.ts';
@@ -11,7 +11,7 @@ const IN_MAX = 100;
 
 export function parseCondition(field: string, text: string, placeholders: Placeholders): Condition {
   const reader = new ExpressionReader(field, text, placeholders);
-  /** The positions of the last pair of brackets around a condition. */
+  /** Token positions of the last parenthesized condition, to detect redundant parentheses. */
   let lastGroup = { from: -1, to: -1 };
 
   const joined = (kind: 'AND' | 'OR', readPart: () => Condition): Condition => {
@@ -70,7 +70,7 @@ function readOperand(reader: ExpressionReader): Operand {
   return { kind: 'path', path: reader.path() };
 }
 
-/** Refuses tests that could never hold, whatever the item is. */
+/** Rejects tests that could not be true for any item. */
 function checkOperands(reader: ExpressionReader, { operator, operands }: Test): void {
   const [first, second] = operands;
   const values = operands.map((each) => (each.kind === 'value' ? each.value : undefined));

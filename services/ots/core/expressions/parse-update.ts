@@ -5,9 +5,10 @@ import { ExpressionReader } from './reader.ts';
 import type { Action, Term } from './update.ts';
 
 const SECTIONS = ['SET', 'REMOVE', 'ADD', 'DELETE'] as const;
-/** In refusals of `ADD` and `DELETE`. */
+/** Type names in the error messages of `ADD` and `DELETE`. */
 const TYPE_NAMES: Partial<Record<ValueType, string>> = { S: 'STRING', N: 'NUMBER', B: 'Binary', L: 'LIST', M: 'MAP' };
 
+/** Parses an `UpdateExpression` into its actions. */
 export function parseUpdate(text: string, placeholders: Placeholders): Action[] {
   const reader = new ExpressionReader('UpdateExpression', text, placeholders);
   const actions: Action[] = [];
@@ -60,7 +61,7 @@ function readTerm(reader: ExpressionReader): Term {
   return { kind, operands: kind === 'list_append' ? ofType('L', kind, operands, reader) : operands };
 }
 
-/** Notes given values of another type. Those in the item are checked when the update is applied. */
+/** Reports literal operands of another type. Operands from the item are checked when the update is applied. */
 function ofType(type: ValueType, operator: string, operands: [Term, Term], reader: ExpressionReader): [Term, Term] {
   for (const term of operands)
     if (term.kind === 'value' && typeOf(term.value) !== type) reader.noteOperandType(operator, typeOf(term.value));

@@ -1,4 +1,4 @@
-/** A path leads to a value in an item: `a.b[2]` is `['a', 'b', 2]`. */
+/** A document path addresses a value in an item: `a.b[2]` is `['a', 'b', 2]`. */
 import type { Item, Value } from '../../contract.ts';
 import { attribute } from '../value.ts';
 
@@ -12,14 +12,14 @@ export const valueAt = (item: Item | undefined, path: readonly Step[]): Value | 
 
 export const formatPath = (path: Path): string => `[${path.map((step) => (typeof step === 'number' ? `[${step}]` : step)).join(', ')}]`;
 
-/** Positions in a list are ordered as numbers. */
+/** List indexes are compared numerically. */
 export function comparePaths(a: Path, b: Path): number {
   const at = a.findIndex((step, i) => step !== b[i]);
   if (at < 0 || at >= b.length) return a.length - b.length;
   return a[at]! < b[at]! ? -1 : 1;
 }
 
-/** Why these paths cannot stand in one expression, if they can't: one leads into another, or they take the same value for a list and for a map. */
+/** Why these paths cannot be used together, if so: one is a prefix of another, or they treat one value as both a list and a map. */
 export function clashOf(paths: readonly Path[]): string | undefined {
   for (const [i, a] of paths.entries())
     for (const b of paths.slice(i + 1)) {
@@ -32,7 +32,7 @@ export function clashOf(paths: readonly Path[]): string | undefined {
   return undefined;
 }
 
-/** What the item has at these paths, and nothing else. Elements of a list move together. */
+/** The item reduced to these paths. Selected list elements are compacted. */
 export const project = (item: Item, paths: readonly Path[]): Item => projected({ M: item }, paths)?.M ?? {};
 
 function projected(value: Value | undefined, paths: readonly (readonly Step[])[]): Value | undefined {

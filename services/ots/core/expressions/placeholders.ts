@@ -38,7 +38,7 @@ export class Placeholders {
   }
 }
 
-/** Refuses requests that mix expressions with the `older` fields that they replace, and placeholders without an expression. */
+/** Rejects requests that mix expressions with the `legacy` parameters that they replace, and placeholders without an expression. */
 export function checkOneStyle(fields: Fields, older: readonly string[], expressions: readonly string[], whereMissing = ''): void {
   const [old, current] = [older, expressions].map((names) => names.filter((name) => fields.has(name)).join(', '));
   if (old && current)

@@ -1,6 +1,6 @@
 /**
- * What the parsers of conditions, updates and projections share: tokens, paths and placeholders. A syntax error is refused at once. Other problems are noted,
- * and the first is refused at the end, so that a syntax error anywhere comes before them.
+ * Tokenizer and helpers shared by the parsers of conditions, updates and projections. A syntax error throws at once. Other problems are recorded by
+ * `note`, and `finish` throws the first, so that a syntax error anywhere takes precedence.
  */
 import type { OtsError, Value } from '../../contract.ts';
 import { invalid } from '../errors.ts';
@@ -9,7 +9,7 @@ import type { Placeholders } from './placeholders.ts';
 import { RESERVED_WORDS } from './reserved-words.ts';
 
 export const EXPRESSION_BYTES_MAX = 4_096;
-/** More than fits into a valid expression. It keeps the stack small. */
+/** Bounds the recursion. No valid expression is long enough to nest this deeply. */
 const DEPTH_MAX = 1_000;
 
 const TOKEN = /[#:]\w+|[A-Za-z_]\w*|(?<=\[)(?:0|\d+)|<>|<=|>=|[^ \t-\r]/gu;
@@ -24,7 +24,7 @@ export class ExpressionReader {
   #depth = 0;
   #problem: string | undefined;
 
-  /** @param field of the request, such as `FilterExpression` */
+  /** @param field the request field that holds the expression, such as `FilterExpression` */
   constructor(field: string, text: string, placeholders: Placeholders) {
     this.#field = field;
     this.#text = text;
@@ -39,7 +39,7 @@ export class ExpressionReader {
     return this.#at;
   }
 
-  /** Keywords are in upper case. Empty at the end. */
+  /** The next token, with keywords in uppercase; empty at the end of the input. */
   peek(ahead = 0): string {
     const token = this.#tokens[this.#at + ahead]?.[0] ?? '';
     return KEYWORDS.has(token.toUpperCase()) ? token.toUpperCase() : token;
@@ -57,14 +57,14 @@ export class ExpressionReader {
     return this.accept(...tokens) ?? this.failSyntax();
   }
 
-  /** One or more, with commas between them. */
+  /** Reads a non-empty, comma-separated list. */
   several<T>(read: () => T): T[] {
     const all = [read()];
     while (this.accept(',')) all.push(read());
     return all;
   }
 
-  /** Reads what is nested, and the closing bracket behind it. */
+  /** Reads a nested expression and its closing parenthesis. */
   bracketed<T>(read: () => T): T {
     if (++this.#depth > DEPTH_MAX) this.failSyntax();
     const inner = read();
@@ -73,7 +73,7 @@ export class ExpressionReader {
     return inner;
   }
 
-  /** Reads the name and the opening bracket, if a function is called here. */
+  /** Reads a function name and its opening parenthesis, if a call comes next. */
   call<const Name extends string>(known: readonly Name[]): Name | undefined {
     const name = this.peek();
     if (!this.#isWord(name) || this.peek(1) !== '(') return undefined;
@@ -89,7 +89,7 @@ export class ExpressionReader {
     return path;
   }
 
-  /** Reads a value, if one stands here. */
+  /** Reads a value placeholder, if one comes next. */
   value(): Value | undefined {
     const token = this.peek();
     if (!/^:\w/.test(token)) return undefined;
@@ -116,7 +116,7 @@ export class ExpressionReader {
     return invalid(`Invalid ${this.#field}: ${problem}`);
   }
 
-  /** Names the next token, and shows it with its neighbours. */
+  /** Throws a syntax error that shows the next token with its neighbours. */
   failSyntax(): never {
     const around = this.#tokens.slice(Math.max(0, this.#at - 1), this.#at + 2);
     const [first, last] = [around[0], around.at(-1)];

@@ -1,4 +1,4 @@
-/** Updates of an item. All paths and operands of one update mean the item as it was before. */
+/** Applies update expressions. All paths and operands refer to the item as it was before the update. */
 import type { Item, Value } from '../../contract.ts';
 import { invalid } from '../errors.ts';
 import { calculate } from '../number.ts';
@@ -18,9 +18,9 @@ export type Action =
 export const WRONG_OPERAND = 'An operand in the update expression has an incorrect data type';
 const WRONG_PATH = 'The document path provided in the update expression is invalid for update';
 
-/** @param mismatch the refusal of an `ADD` or `DELETE` for an attribute of another type */
+/** @param mismatch the error message for an `ADD` or `DELETE` on an attribute of another type */
 export function applyUpdate(item: Item, actions: readonly Action[], mismatch = WRONG_OPERAND): Item {
-  // If several actions don't fit the item, DynamoDB names an ADD or DELETE first.
+  // If several actions are invalid for the item, DynamoDB reports an ADD or DELETE first.
   const setsLast = actions.toSorted((a, b) => Number(a.kind === 'SET') - Number(b.kind === 'SET'));
   const results = setsLast.map((action) => ({ path: action.path, value: resultOf(action, item, mismatch) }));
   for (const { path } of results) {
@@ -28,13 +28,13 @@ export function applyUpdate(item: Item, actions: readonly Action[], mismatch = W
     if (!(typeof path.at(-1) === 'number' ? parent?.L : parent?.M)) throw invalid(WRONG_PATH);
   }
   results.sort((a, b) => comparePaths(a.path, b.path));
-  // Elements are removed last, and from the end of their list, so that the positions of the others still hold.
+  // List elements are removed last, and from the end, so that the other indexes stay valid.
   const removals = results.filter(({ path, value }) => !value && valueAt(item, path)).reverse();
   const inOrder = [...results.filter(({ value }) => value), ...removals];
   return inOrder.reduce<Value>((whole, { path, value }) => replaced(whole, path, value), { M: item }).M!;
 }
 
-/** What stands at the path of an action afterwards. */
+/** The value at the action's path after the action; undefined if it is removed. */
 function resultOf(action: Action, item: Item, mismatch: string): Value | undefined {
   if (action.kind === 'REMOVE') return undefined;
   if (action.kind === 'SET') return evaluate(action.term, item);
@@ -47,7 +47,7 @@ function resultOf(action: Action, item: Item, mismatch: string): Value | undefin
   return type === 'N' ? { N: calculate(old.N!, '+', given.N!) } : { L: [...old.L!, ...given.L!] };
 }
 
-/** No set is empty: it is removed with its last member. */
+/** Set difference. Sets cannot be empty, so a set is removed with its last member. */
 function without(set: Value, other: Value, type: SetType): Value | undefined {
   const removed = new Set(other[type]);
   const left = set[type]!.filter((member) => !removed.has(member));
@@ -69,7 +69,7 @@ function evaluate(term: Term, item: Item): Value {
   throw invalid(WRONG_OPERAND);
 }
 
-/** A copy with another value at the path, or with none. A position behind the end of a list appends. */
+/** A copy with the value at the path replaced or removed. An index past the end of a list appends. */
 function replaced(whole: Value, [step, ...rest]: readonly Step[], value: Value | undefined): Value {
   const part = rest.length === 0 ? value : replaced(inside(whole, step!)!, rest, value);
   if (typeof step === 'number') return { L: part ? whole.L!.toSpliced(step, 1, part) : whole.L!.toSpliced(step, 1) };

@@ -1,4 +1,4 @@
-/** The request `UpdateTable`. */
+/** Parses and applies the request `UpdateTable`. */
 import { invalid, invalidParameter, notFound } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { type KeyAttribute, keyAttributes, keyNames, type Table, type Throughput, visibleIndexes } from '../table.ts';
@@ -10,7 +10,7 @@ type IndexChange =
   | { readonly kind: 'Update'; readonly name: string; readonly throughput: Throughput }
   | { readonly kind: 'Delete'; readonly name: string };
 
-/** @returns what the request makes of a table */
+/** @returns a function that applies the request to a table */
 export function parseTableChange(fields: Fields, nowMs: number): (table: Table) => Table {
   const [settings, attributes] = [readSettings(fields), readAttributes(fields)];
   const changes = (fields.objects('GlobalSecondaryIndexUpdates') ?? []).flatMap(readIndexChanges);

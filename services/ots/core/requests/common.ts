@@ -1,4 +1,4 @@
-/** Fields that several calls have. */
+/** Parsers for request fields that several calls share. */
 import { CAPACITY_MODES, type CapacityMode } from '../capacity.ts';
 import { invalid } from '../errors.ts';
 import { olderProjection } from '../expressions/older-forms.ts';
@@ -7,7 +7,7 @@ import type { Path } from '../expressions/path.ts';
 import { checkOneStyle, Placeholders } from '../expressions/placeholders.ts';
 import { type Fields, isName, tableNameIn } from '../fields.ts';
 
-/** For calls on items, which have shorter refusals than others. */
+/** Reads `TableName` in calls on items, whose error messages are shorter than those of other calls. */
 export function tableNameOfItems(fields: Fields): string {
   const text = fields.need('TableName').text('TableName');
   if (text === '') {
@@ -19,7 +19,7 @@ export function tableNameOfItems(fields: Fields): string {
   return tableNameIn(text ?? '');
 }
 
-/** For calls on tables. It is checked before all other fields. */
+/** Reads `TableName` in calls on tables, where it is checked before all other fields. */
 export function tableNameOf(fields: Fields): string {
   const text = fields.text('TableName');
   if (text === undefined) throw invalid("The parameter 'TableName' is required but was not present in the request");
@@ -30,7 +30,7 @@ export function tableNameOf(fields: Fields): string {
   return name;
 }
 
-/** For the field `ResourceArn`, or another that is the ARN of a table. */
+/** Reads the table name from a field that holds a table's ARN. */
 export function tableNameOfArn(fields: Fields, field = 'ResourceArn'): string {
   const arn = fields.text(field);
   if (!arn) throw invalid('Invalid TableArn');
@@ -43,13 +43,13 @@ export const capacityMode = (fields: Fields): CapacityMode | undefined => fields
 
 export const wantsCollectionSizes = (fields: Fields): boolean => fields.oneOf('ReturnItemCollectionMetrics', ['SIZE', 'NONE']) === 'SIZE';
 
-/** Undefined: whole items. */
+/** The attribute paths to return; undefined for whole items. */
 export function projectionOf(fields: Fields, placeholders: Placeholders): Path[] | undefined {
   const text = fields.text('ProjectionExpression');
   return text === undefined ? olderProjection(fields) : parseProjection(text, placeholders);
 }
 
-/** For requests that have no other expression. */
+/** Like `projectionOf`, for requests that have no other expression. */
 export function onlyProjectionOf(fields: Fields): Path[] | undefined {
   checkOneStyle(fields, ['AttributesToGet'], ['ProjectionExpression']);
   const placeholders = new Placeholders(fields, 'single');

@@ -1,4 +1,4 @@
-/** Keys and indexes, as `CreateTable` and `UpdateTable` describe them. Each is first read, and then checked when all fields are known to be there. */
+/** Key schemas and indexes in `CreateTable` and `UpdateTable`. The `read…` functions parse them; the `to…` functions then validate them. */
 import { invalid, invalidParameter } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { asText } from '../json.ts';
@@ -15,7 +15,7 @@ export type IndexRequest = Pick<Index, 'name' | 'kind' | 'throughput'> & {
 };
 
 export const INDEXES_MAX = { global: 20, local: 5 } as const;
-/** Of the partition key of a global index, and of its sort key. */
+/** Maximum number of attributes in a global index's partition key, and in its sort key. */
 const ATTRIBUTES_MAX = 4;
 const ATTRIBUTE_NAME = { min: 1, max: 255 };
 
@@ -53,7 +53,7 @@ export function readIndex(fields: Fields, kind: 'global' | 'local'): IndexReques
   return { kind, keys, projection, name: fields.name('IndexName')!, throughput: kind === 'global' ? readThroughput(fields) : undefined };
 }
 
-/** Only the key of a global index `canBeLong`. */
+/** `allowsMultiple`: each key may have several attributes, which only global indexes allow. */
 export function toKeySchema(keys: readonly KeyElement[], attributes: readonly KeyAttribute[], canBeLong = false): KeySchema {
   const names = keys.map(({ name }) => name);
   const definitionOf = (name: string): KeyAttribute | undefined => attributes.find((each) => each.name === name);

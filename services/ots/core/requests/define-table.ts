@@ -1,4 +1,4 @@
-/** The request `CreateTable`. */
+/** Parses and validates the request `CreateTable`. */
 import { invalid, invalidParameter } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { type Definition, type Index, type KeyAttribute, type KeySchema, keyNames } from '../table.ts';

@@ -1,4 +1,4 @@
-/** A change of one item, alone or as part of a transaction: what the request says, whether it fits the table, and what becomes of the item. */
+/** Parses, validates and applies a write of one item, alone or as part of a transaction. */
 import { type Item, OtsError } from '../../contract.ts';
 import { checkIndexKeys, checkItem, checkKey } from '../check-keys.ts';
 import { EarlyRefusal, invalid, invalidParameter } from '../errors.ts';
@@ -24,11 +24,11 @@ export interface ItemWrite {
   readonly actions: readonly Action[];
   /** Whether the actions come from `AttributeUpdates`. */
   readonly isOlderForm?: boolean;
-  /** Whether the refusal for a condition that does not hold has the item. */
+  /** Whether the error for a failed condition includes the item. */
   readonly showsItemOnFailure?: boolean;
 }
 
-/** Notes what is wrong with the simple fields. Call `fields.check` after this, and then `parseWrite`. */
+/** Records violations in the simple fields. Call `fields.check` after this, and then `parseWrite`. */
 export function noteWriteFields(kind: WriteKind, fields: Fields): void {
   fields.need(kind === 'Put' ? 'Item' : 'Key').oneOf('ReturnValuesOnConditionCheckFailure', ['ALL_OLD', 'NONE']);
 }
@@ -50,7 +50,7 @@ export function parseWrite(kind: WriteKind, fields: Fields, wording: Wording): I
   return { kind, item, condition, actions, isOlderForm: update === undefined, showsItemOnFailure };
 }
 
-/** For an item that is to be stored. */
+/** Parses an item to store, and checks its size. */
 export function parseWholeItem(json: unknown, wording: Wording): Item {
   const item = parseItem(json, wording);
   if (itemBytes(item) > ITEM_BYTES_MAX) throw new EarlyRefusal('Item size has exceeded the maximum allowed size');
@@ -64,7 +64,7 @@ export function checkWrite(table: Definition, { kind, item, actions }: ItemWrite
   if (ofKey) throw invalidParameter(`Cannot update attribute ${ofKey.path[0]}. This attribute is part of the key`);
 }
 
-/** The item afterwards. Undefined: there is none. Errors: ConditionalCheckFailedException, ValidationException. */
+/** The item after the write; undefined if there is none. Errors: ConditionalCheckFailedException, ValidationException. */
 export function applyWrite(table: Definition, write: ItemWrite, before: Item | undefined): Item | undefined {
   if (write.condition && !holds(write.condition, before)) {
     const details = write.showsItemOnFailure && before ? { Item: before } : {};

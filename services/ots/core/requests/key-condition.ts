@@ -1,4 +1,4 @@
-/** The condition of a query. It names one partition, and perhaps a range of its sort keys. */
+/** The key condition of a query. It selects one partition, and optionally a range of its sort keys. */
 import type { Item, Value } from '../../contract.ts';
 import { invalid, invalidParameter } from '../errors.ts';
 import { type Condition, holds, type Operator } from '../expressions/condition.ts';
@@ -14,7 +14,7 @@ export interface KeyTest {
   readonly values: readonly Value[];
 }
 
-/** In the order of the key's attributes. All operators are `=`, except perhaps that of the last sort key. */
+/** Tests in the order of the key's attributes. All operators are `=`, except perhaps the last sort key's. */
 export interface KeyCondition {
   readonly partition: readonly KeyTest[];
   readonly sort: readonly KeyTest[];
@@ -22,7 +22,7 @@ export interface KeyCondition {
 
 const refusal = (problem: string): Error => invalid(`Invalid KeyConditionExpression: ${problem}`);
 
-/** What can be checked without the table. */
+/** Flattens a condition into key tests, with the checks that need no table schema. */
 export function keyTestsOf(condition: Condition): KeyTest[] {
   if (condition.kind === 'AND') {
     const tests = condition.parts.flatMap(keyTestsOf);
@@ -73,7 +73,7 @@ export function bindKeyTests(tests: readonly KeyTest[], schema: KeySchema): KeyC
   return { partition: schema.partition.map((each) => testOf(each)!), sort: sort.map((each) => testOf(each)!) };
 }
 
-/** A query can only go on from a key that it could have returned. */
+/** Checks `ExclusiveStartKey`: a query can only resume from a key that it could have returned. */
 export function checkStartsWithin({ partition, sort }: KeyCondition, start: Item): void {
   const passes = ({ name, operator, values }: KeyTest): boolean => {
     const operands = [start[name]!, ...values].map((value) => ({ kind: 'value', value }) as const);

@@ -1,4 +1,4 @@
-/** What `Query` and `Scan` have in common: which attributes of which items a page has. */
+/** Parses the parameters that `Query` and `Scan` share. */
 import type { Item } from '../../contract.ts';
 import type { CapacityMode } from '../capacity.ts';
 import { hasTypes } from '../check-keys.ts';
@@ -19,10 +19,10 @@ const SELECTIONS = ['SPECIFIC_ATTRIBUTES', 'COUNT', 'ALL_ATTRIBUTES', 'ALL_PROJE
 export interface PageRequest {
   readonly tableName: string;
   readonly indexName: string | undefined;
-  /** Of items that are looked at, whether they pass the filter or not. */
+  /** Maximum number of items to read, whether they pass the filter or not. */
   readonly limit: number | undefined;
   readonly start: Item | undefined;
-  /** Only of a query. */
+  /** Empty for a scan. */
   readonly keyTests: readonly KeyTest[];
   readonly filter: Condition | undefined;
   readonly projection: readonly Path[] | undefined;
@@ -31,7 +31,7 @@ export interface PageRequest {
   readonly capacity: CapacityMode | undefined;
 }
 
-/** Like `fields.integer`, with the wording that these two calls have. */
+/** Like `fields.integer`, with the error wording of `Query` and `Scan`. */
 export function boundedInteger(fields: Fields, name: string, { min = 0, max = Number.POSITIVE_INFINITY }: Bounds): number | undefined {
   const number = fields.integer(name);
   const bound =
@@ -103,7 +103,7 @@ function readableIndex(table: Table, { indexName, isConsistent, select }: PageRe
   if (!index) throw invalid(`The table does not have the specified index: ${indexName}`);
   if (index.kind === 'local') return index;
   if (isConsistent) throw invalid('Consistent reads are not supported on global secondary indexes');
-  // It would answer with only some of the items.
+  // An index that is still backfilling would return only some of the items.
   if (!index.isFilled) throw invalid(`Cannot read from backfilling global secondary index: ${indexName}`);
   if (select === 'ALL_ATTRIBUTES' && index.projection.ProjectionType !== 'ALL')
     throw invalidParameter(

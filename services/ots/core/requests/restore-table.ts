@@ -1,4 +1,4 @@
-/** The request `RestoreTableToPointInTime`, and the table that it makes. */
+/** Parses the request `RestoreTableToPointInTime`, and defines the restored table. */
 import { invalid, invalidParameter } from '../errors.ts';
 import { Fields } from '../fields.ts';
 import { asNumber } from '../json.ts';
@@ -7,7 +7,7 @@ import { tableNameOfArn } from './common.ts';
 import { type IndexRequest, readIndex } from './define-index.ts';
 import { NO_THROUGHPUT, readSettings, type SettingsRequest, withSettings } from './table-settings.ts';
 
-/** What shall differ from the source. It is stored as JSON. A list of indexes names those that are kept. */
+/** How the restored table differs from its source; stored as JSON. An index list names the indexes to keep. */
 export interface Overrides {
   readonly settings: SettingsRequest;
   readonly global?: readonly IndexRequest[] | undefined;
@@ -51,7 +51,7 @@ function readOverriddenSettings(fields: Fields): SettingsRequest {
   return settings;
 }
 
-/** Stands for a table that was deleted, until the archive has told what it was like. */
+/** Placeholder for a deleted source table, until the replayed archive shows its definition. */
 export const UNKNOWN_SOURCE: Definition = {
   uuid: '',
   createdAtMs: 0,
@@ -65,8 +65,8 @@ export const UNKNOWN_SOURCE: Definition = {
 };
 
 /**
- * The keys, indexes and capacity of `source`, without its stream, time to live, tags and protection.
- * Errors: ValidationException, if `overrides` has an index that the source lacks.
+ * The keys, indexes and capacity of `source`, without its stream, TTL, tags and protection. Errors: ValidationException, if `overrides` has an index
+ * that the source lacks.
  */
 export function restoredDefinition(
   source: Definition,

@@ -4,7 +4,7 @@ import type { Fields } from '../fields.ts';
 import { type Definition, STREAM_VIEWS, type StreamSettings, type Throughput } from '../table.ts';
 import { readThroughput } from './define-index.ts';
 
-/** Undefined: not mentioned. */
+/** A field is undefined if the request does not mention it. */
 export interface SettingsRequest {
   readonly billing: 'PROVISIONED' | 'PAY_PER_REQUEST' | undefined;
   readonly throughput: Throughput | undefined;
@@ -14,7 +14,7 @@ export interface SettingsRequest {
   readonly stream: { readonly isEnabled: boolean; readonly view: StreamSettings['view'] | undefined } | undefined;
 }
 
-/** To accept these would promise what is not there. */
+/** Rejected rather than ignored, because accepting them would promise a missing feature. */
 const NOT_OFFERED = {
   ReplicaUpdates: 'global tables',
   VectorIndexes: 'vector indexes',
@@ -44,7 +44,7 @@ export const NO_THROUGHPUT = 'Neither ReadCapacityUnits nor WriteCapacityUnits c
 export function withSettings<Old extends Definition>(old: Old, request: SettingsRequest, nowMs: number): Old {
   const { billing, throughput = old.throughput, tableClass = old.tableClass, isProtected = old.isProtected } = request;
   if (billing === 'PAY_PER_REQUEST' && request.throughput) throw invalidParameter(NO_THROUGHPUT);
-  // -1 takes a maximum away.
+  // -1 removes a maximum.
   const most = Object.entries({ ...old.onDemand, ...request.onDemand }).filter(([, units]) => units !== -1);
   const onDemand = most.length > 0 ? Object.fromEntries(most) : undefined;
   const stream = request.stream ? streamAfter(old, request.stream, nowMs) : old.stream;
@@ -57,14 +57,14 @@ function streamAfter(
   nowMs: number,
 ): StreamSettings | undefined {
   if (!isEnabled) return undefined;
-  // A new stream would end the one that others are reading.
+  // A new stream would end the one that clients are reading.
   if (old.stream) throw invalid('Table already has an enabled stream');
   return { label: new Date(nowMs).toISOString().slice(0, -1), view: view ?? 'NEW_AND_OLD_IMAGES' };
 }
 
 const TAGS_MAX = 50;
 
-/** The tags of a table, with those of the request. */
+/** Merges the request's tags into the table's. */
 export function withTags(old: Definition['tags'], fields: Fields): Definition['tags'] {
   const tags = new Map(old.map(({ Key, Value }) => [Key, Value]));
   for (const tag of fields.objects('Tags') ?? []) {

@@ -1,4 +1,4 @@
-/** The actions of a transaction, and how it is cancelled. */
+/** Parses the actions of a transaction, and builds its cancellation reasons. */
 import { OtsError } from '../../contract.ts';
 import { EmptyKey } from '../check-keys.ts';
 import { invalid } from '../errors.ts';
@@ -40,7 +40,7 @@ export function parseTransaction(fields: Fields): (ItemWrite & { tableName: stri
   return writes;
 }
 
-/** Tries every action. If any is refused, the transaction is cancelled with a reason for each. */
+/** Tries every action. If any fails, the transaction is cancelled with a reason for each. */
 export function allOrCancel<Action, Result>(
   actions: readonly Action[],
   run: (action: Action, position: number) => Result,
@@ -65,7 +65,7 @@ export function allOrCancel<Action, Result>(
   throw new OtsError('TransactionCanceledException', message, { details: { CancellationReasons: reasons } });
 }
 
-/** The same text for the same request, in whatever order a client writes its fields. */
+/** JSON with sorted keys, so that equal requests have equal text. */
 export const canonicalJson = (json: unknown): string =>
   JSON.stringify(json, (_name, value: unknown) =>
     typeof value !== 'object' || value === null || Array.isArray(value)
