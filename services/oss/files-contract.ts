@@ -3,14 +3,12 @@ import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
 
-/**
- * Objects as files of jobs: `oss://<bucket>/<key>`. A job reads the versions that it has found, and its output appears as objects all at once.
- */
+/** The RPC service through which jobs use `oss://<bucket>/<key>`. A job reads the versions that it listed, and its output appears atomically. */
 export const OSS_FILES_CODES = [
   'NoSuchBucket',
   'NoSuchObject', // this version was removed
   'ObjectExists', // the destination already has objects
-  'QuotaExceeded', // the bucket would have more than it may
+  'QuotaExceeded', // the bucket would exceed its quota
 ] as const;
 
 export class OssFilesError extends FeitianError<(typeof OSS_FILES_CODES)[number]> {
@@ -21,14 +19,14 @@ export const READ_BYTES_MAX = 4 * 1024 * 1024;
 export const LIST_MAX = 1_000;
 
 /**
- * The resource that covers all keys with this beginning. Keys are not paths: where one has a segment that names of resources cannot have, such as an empty one,
- * it is covered by what comes before.
+ * The resource that covers all keys with this prefix. Keys are not paths: if a key has a segment that is illegal in resource names, such as an empty
+ * one, the segments before it are used.
  */
 export const keyResource = (cluster: string, bucket: string, key: string): string => resourceOf('oss', cluster, bucket, ...segmentsOf(key));
 
 /**
- * The same for calls between Feitian's processes. They act with their rights in Pangu, which has the bytes of all objects anyway. So their tokens need no new kind
- * of resource, which would be refused by processes of an earlier version during an upgrade.
+ * Like `keyResource`, for calls between Feitian's processes. These use their rights in Pangu, which holds all object data anyway. So their tokens
+ * need no new resource kind, which processes of an earlier version would refuse during an upgrade.
  */
 export const storedResource = (cluster: string, bucket: string, key: string): string =>
   resourceOf('pangu', cluster, '.oss', 'buckets', bucket, ...segmentsOf(key));
@@ -42,7 +40,7 @@ function segmentsOf(key: string): string[] {
   return segments;
 }
 
-/** Of a prefix, the last segment is only the beginning of a name. */
+/** The resource for listing a prefix. The prefix's last segment is incomplete, so it is dropped. */
 export const prefixResource = (cluster: string, bucket: string, prefix: string): string =>
   storedResource(cluster, bucket, prefix.slice(0, prefix.lastIndexOf('/') + 1));
 
@@ -51,7 +49,7 @@ const place = { bucket: z.string().min(1), key: z.string().min(1) };
 export const ossFilesService = defineService('oss-files', {
   errors: OssFilesError,
   methods: {
-    /** By key. Errors: NoSuchBucket. */
+    /** Lists objects, sorted by key. Errors: NoSuchBucket. */
     list: idempotentMethod({
       request: z.object({ bucket: z.string().min(1), prefix: z.string(), after: z.string().optional() }),
       response: z.object({
@@ -61,13 +59,13 @@ export const ossFilesService = defineService('oss-files', {
       }),
       access: { operation: 'read', on: ({ bucket, prefix }, cluster) => prefixResource(cluster, bucket, prefix) },
     }),
-    /** Fewer bytes only at the end. Errors: NoSuchObject. */
+    /** Returns fewer than `length` bytes only at the end of the object. Errors: NoSuchObject. */
     read: idempotentMethod({
       request: z.object({ ...place, version: z.string(), offset: z.int().min(0), length: z.int().min(1).max(READ_BYTES_MAX) }),
       replyAttachment: true,
       access: { operation: 'read', on: ({ bucket, key }, cluster) => storedResource(cluster, bucket, key) },
     }),
-    /** Makes one object of a file in Pangu, which it takes away. A repeated call with the same id changes nothing. Errors: NoSuchBucket, ObjectExists, QuotaExceeded. */
+    /** Moves a Pangu file into one object. A repeated call with the same id changes nothing. Errors: NoSuchBucket, ObjectExists, QuotaExceeded. */
     put: idempotentMethod({
       request: z.object({ ...place, id: z.string().min(1), overwrite: z.boolean(), from: z.string().regex(/^\//) }),
       response: z.object({}),
@@ -81,8 +79,8 @@ export const ossFilesService = defineService('oss-files', {
       },
     }),
     /**
-     * Makes objects of files in Pangu, which it takes away, in one transaction. With `overwrite`, they replace all objects below the prefix. A repeated call with
-     * the same id succeeds and changes nothing. Errors: NoSuchBucket, ObjectExists, QuotaExceeded.
+     * Moves Pangu files into objects, in one transaction. With `overwrite`, they replace all objects below the prefix. A repeated call with the same
+     * id succeeds and changes nothing. Errors: NoSuchBucket, ObjectExists, QuotaExceeded.
      */
     publish: idempotentMethod({
       request: z.object({

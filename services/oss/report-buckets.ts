@@ -7,7 +7,7 @@ import { bucketsWithUsage } from './bucket-usage.ts';
 import type { BucketUsage } from './contract.ts';
 import { OSS_METRICS } from './metrics.ts';
 
-/** The metrics of a bucket come from the same question. */
+/** Cache time, so that all bucket metrics of one scrape share a single query. */
 const FRESH_MS = 1_000;
 
 /** Reads the metrics of buckets from the database each time they are scraped. While Postgres is down, they are missing. @returns a function that stops reporting */
@@ -46,7 +46,7 @@ export function reportBuckets({ db, log, registry = processRegistry }: { db: Dat
   };
 }
 
-/** A quota of 0 is used up. */
+/** The fraction of the tighter quota that is used; undefined without quotas. A quota of 0 counts as full. */
 export function quotaShare({
   objects,
   objectsMax,

@@ -39,7 +39,7 @@ export const ossRole = {
   rights: (at) => [
     // The bytes of objects, and files that jobs publish as objects.
     { resource: at('pangu'), operations: ['read', 'write'] },
-    // The key from which the secrets of access keys are made.
+    // The key from which the secrets of access keys are derived.
     { resource: at('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
   endpoint: {

@@ -5,26 +5,26 @@
  */
 import type { Readable } from 'node:stream';
 
-/** `off`: it never was enabled. */
+/** `off`: versioning was never enabled. */
 export type Versioning = 'off' | 'enabled' | 'suspended';
 
 export interface Bucket {
   readonly name: string;
   readonly createdAtMs: number;
-  /** The access key that created it. */
+  /** Id of the access key that created the bucket. */
   readonly owner: string;
   readonly versioning: Versioning;
   /** Null: no limit. */
   readonly bytesMax: number | null;
   readonly objectsMax: number | null;
-  /** Documents that the protocol keeps for a bucket, by name, such as `policy`, `cors`, `lifecycle`, `tagging`. */
+  /** Bucket configurations of the S3 layer, by name, such as `policy`, `cors`, `lifecycle`, `tagging`. */
   readonly settings: Readonly<Record<string, unknown>>;
 }
 
-/** A part of a file in Pangu: id of the file, offset, length. */
+/** A byte range of a file in Pangu. */
 export type Extent = readonly [file: number, offset: number, length: number];
 
-/** Stored bytes. Until an object or a part refers to them, they are deleted after some time. */
+/** Stored bytes. They are garbage-collected after a while unless an object or a part refers to them. */
 export interface Content {
   readonly size: number;
   readonly extents: readonly Extent[];
@@ -49,30 +49,30 @@ export type ChecksumAlgorithm =
 
 export interface Checksum {
   readonly algorithm: ChecksumAlgorithm;
-  /** In base64. Of a composite checksum with the number of parts: `…-3`. */
+  /** In base64. A composite checksum ends with the number of parts: `…-3`. */
   readonly value: string;
   readonly type: 'FULL_OBJECT' | 'COMPOSITE';
 }
 
 /** What is stored beside the bytes of an object. */
 export interface ObjectDetails {
-  /** HTTP headers that are returned as they are, in lower case: `content-type`, `cache-control` and so on. */
+  /** HTTP headers that are returned unchanged, with lowercase names: `content-type`, `cache-control` and so on. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Of the user: without `x-amz-meta-`. */
+  /** User metadata, without the prefix `x-amz-meta-`. */
   readonly metadata?: Readonly<Record<string, string>>;
   readonly tags?: Readonly<Record<string, string>>;
   readonly checksum?: Checksum;
-  /** Of an object that was uploaded in parts. */
+  /** Only for multipart objects. */
   readonly parts?: readonly { readonly number: number; readonly size: number; readonly checksum?: string }[];
   readonly retention?: Retention;
   readonly legalHold?: boolean;
-  /** Anything else that only the protocol knows, such as an ACL. */
+  /** Data that is opaque to the store, such as an ACL. */
   readonly other?: Readonly<Record<string, unknown>>;
 }
 
 export interface ObjectVersion {
   readonly key: string;
-  /** `null` if it was written while versioning was not enabled. */
+  /** The string `null` if the version was written while versioning was not enabled. */
   readonly versionId: string;
   readonly isLatest: boolean;
   readonly isDeleteMarker: boolean;
@@ -83,7 +83,7 @@ export interface ObjectVersion {
   readonly details: ObjectDetails;
 }
 
-/** Called with the current version while nobody else can change the object. It throws if the change must not happen. */
+/** A precondition, called with the current version while the object is locked. It throws to prevent the change. */
 export type Condition = (current: ObjectVersion | undefined) => void;
 
 export interface NewObject {
@@ -96,18 +96,18 @@ export interface NewObject {
 }
 
 export interface Removed {
-  /** Of the delete marker that was made, or of the version that was removed. Absent if versioning is off or there was nothing. */
+  /** Id of the new delete marker or of the removed version. Absent if versioning is off or nothing existed. */
   readonly versionId?: string;
   readonly isDeleteMarker: boolean;
 }
 
 export interface ListOptions {
   readonly prefix?: string | undefined;
-  /** Keys that have it after the prefix are returned as one common prefix. */
+  /** Keys that contain the delimiter after the prefix are rolled up into one common prefix. */
   readonly delimiter?: string | undefined;
   /** Only keys after this one. If it ends with the delimiter and is a common prefix, that prefix is left out too. */
   readonly after?: string | undefined;
-  /** Keys and common prefixes together, 0 to 1,000. */
+  /** Limit for keys plus common prefixes, 0 to 1,000. */
   readonly max: number;
 }
 
@@ -119,7 +119,7 @@ export interface ObjectPage {
 }
 
 export interface VersionPage {
-  /** By key, and of each key the newest first. */
+  /** Sorted by key, then newest first. */
   readonly versions: readonly ObjectVersion[];
   readonly prefixes: readonly string[];
   readonly next?: { readonly key: string; readonly versionId?: string };
@@ -130,9 +130,9 @@ export interface Upload {
   readonly bucket: string;
   readonly key: string;
   readonly startedAtMs: number;
-  /** The access key that started it. */
+  /** Id of the access key that started the upload. */
   readonly owner: string;
-  /** For the object. */
+  /** Details of the object that the upload will create. */
   readonly details: ObjectDetails;
 }
 
@@ -155,30 +155,28 @@ export interface ObjectStore {
   /** Errors: BucketAlreadyExists, BucketAlreadyOwnedByYou. */
   createBucket(bucket: Pick<Bucket, 'name' | 'owner' | 'settings'> & { versioning?: Versioning }): Promise<void>;
   bucket(name: string): Promise<Bucket>;
-  /** By name. */
+  /** Sorted by name. */
   buckets(): Promise<Bucket[]>;
   /** Settings that are given replace those of the same name; null removes one. */
   changeBucket(
     name: string,
     change: Partial<Pick<Bucket, 'versioning' | 'bytesMax' | 'objectsMax'>> & { settings?: Readonly<Record<string, unknown>> },
   ): Promise<void>;
-  /** Also ends its uploads. Errors: BucketNotEmpty. */
+  /** Also aborts the bucket's multipart uploads. Errors: BucketNotEmpty. */
   removeBucket(name: string): Promise<void>;
 
-  /**
-   * Stores bytes. `size`: if it is known. `isPart`: for a part of an upload. If the source fails, so does the call, and nothing is left.
-   */
+  /** Stores bytes. `size`: if known. `isPart`: for a part of a multipart upload. If the source fails, so does the call, and nothing is left. */
   writeBytes(source: AsyncIterable<Uint8Array>, options?: { size?: number | undefined; isPart?: boolean }): Promise<Content>;
-  /** Bytes `start` up to but not including `end`. Few bytes come as one buffer. */
+  /** Bytes `start` up to but not including `end`. A small range is returned as one buffer. */
   readBytes(content: Content, start?: number, end?: number): Promise<Buffer | Readable>;
 
-  /** The object appears, whole, in one transaction. Errors: QuotaExceeded; those of the condition. */
+  /** Creates the object atomically. Errors: QuotaExceeded; those of the condition. */
   putObject(object: NewObject): Promise<ObjectVersion>;
   /** The latest version if none is named. Also returns delete markers. @returns undefined if there is none */
   find(bucket: string, key: string, versionId?: string): Promise<ObjectVersion | undefined>;
   /**
-   * Without a version id: as versioning says, removes the object or makes a delete marker. With one: removes that version for good. `condition` gets the version
-   * that would be removed or hidden.
+   * Without a version id: removes the object or adds a delete marker, depending on versioning. With one: deletes that version permanently.
+   * `condition` gets the version that would be removed or hidden.
    */
   remove(bucket: string, key: string, options?: { versionId?: string | undefined; condition?: Condition | undefined }): Promise<Removed>;
   /** Changes what is stored beside the bytes. Errors: NoSuchKey, NoSuchVersion. */
@@ -196,11 +194,11 @@ export interface ObjectStore {
   upload(bucket: string, key: string, id: string): Promise<Upload>;
   /** Replaces a part with the same number. */
   putPart(upload: Upload, part: Omit<Part, 'modifiedAtMs'>): Promise<Part>;
-  /** By number. */
+  /** Sorted by part number. */
   parts(upload: Upload, options?: { after?: number; max?: number }): Promise<Part[]>;
   /** Makes one object of the parts with these numbers and removes the upload, in one transaction. */
   completeUpload(upload: Upload, numbers: readonly number[], object: Omit<NewObject, 'bucket' | 'key' | 'content'>): Promise<ObjectVersion>;
   abortUpload(upload: Upload): Promise<void>;
-  /** By key, then by their start. */
+  /** Sorted by key, then by start time. */
   uploads(bucket: string, options: ListOptions & { afterId?: string | undefined }): Promise<UploadPage>;
 }

@@ -1,13 +1,13 @@
 import { S3Error } from './s3-error.ts';
 import { childOf, childrenOf, textOf, type XmlElement, xmlGroup, xmlText } from './xml.ts';
 
-/** How a bucket behaves as a website. It is stored among its settings as `website`. */
+/** A bucket's static website configuration, stored as its setting `website`. */
 export interface Website {
-  /** All requests go elsewhere. Then there is nothing else. */
+  /** Redirects all requests. Excludes the other fields. */
   readonly redirectAll?: { readonly host: string; readonly protocol?: string };
-  /** Added to addresses that end with a slash. */
+  /** Index document, appended to paths that end with a slash. */
   readonly index?: string;
-  /** The key of the object that is sent with errors. */
+  /** Key of the error page. */
   readonly error?: string;
   readonly rules?: readonly RoutingRule[];
 }
@@ -85,7 +85,7 @@ const refused = (message: string): S3Error => new S3Error('InvalidRequest', mess
 const invalid = (message: string, name: string, value: string): S3Error =>
   new S3Error('InvalidArgument', message, { ArgumentName: name, ArgumentValue: value });
 
-/** Without the fields that are undefined, which JSON has not. */
+/** Drops undefined fields, which JSON cannot represent. */
 function defined<T extends object>(fields: T): { [K in keyof T]: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
     [K in keyof T]: Exclude<T[K], undefined>;

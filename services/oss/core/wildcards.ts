@@ -1,8 +1,8 @@
-/** Whether a text matches a pattern: `*` stands for any characters, `?` for one. It takes at most the product of both lengths. */
+/** Whether a text matches a pattern: `*` stands for any characters, `?` for one. Worst case O(pattern length × text length). */
 export function matchesWildcards(pattern: string, text: string): boolean {
   let at = 0;
   let star = -1;
-  /** Where the text after the last star begins. */
+  /** Backtracking position: where the text after the last star begins. */
   let retry = 0;
   for (let index = 0; index < text.length; ) {
     if (pattern[at] === '*') {

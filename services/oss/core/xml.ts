@@ -1,11 +1,11 @@
-/** XML as S3 speaks it: elements with text or with other elements, never both. */
+/** S3's subset of XML: an element has text or child elements, never both. */
 
-/** An element that was read. */
+/** A parsed element. */
 export interface XmlElement {
   readonly name: string;
-  /** Without prefixes. */
+  /** Names have no namespace prefixes. */
   readonly attributes: Readonly<Record<string, string>>;
-  /** Empty if it has children. */
+  /** Empty if the element has children. */
   readonly text: string;
   readonly children: readonly XmlElement[];
 }
@@ -20,19 +20,19 @@ export const textOf = (parent: XmlElement | undefined, name: string): string | u
 
 const NAMESPACE = 'http://s3.amazonaws.com/doc/2006-03-01/';
 
-/** A whole answer. `content` is XML. */
+/** A complete response document. `content` is XML. */
 export const xmlDocument = (root: string, ...content: readonly string[]): string =>
   `<?xml version="1.0" encoding="UTF-8"?>\n<${root} xmlns="${NAMESPACE}">${content.join('')}</${root}>`;
 
-/** An element with text. Nothing at all if the text is undefined. */
+/** An element with text; the empty string if the text is undefined. */
 export const xmlText = (name: string, text: string | number | boolean | undefined): string =>
   text === undefined ? '' : `<${name}>${typeof text === 'string' ? escapeXml(text) : text}</${name}>`;
 
-/** An element with other elements. */
+/** An element with child elements. */
 export const xmlGroup = (name: string, ...content: readonly string[]): string => `<${name}>${content.join('')}</${name}>`;
 
-// A carriage return would be read as a line feed. Other control characters are not allowed in XML 1.0 in any form; S3 writes them as references too,
-// and has `encoding-type=url` for clients whose parser refuses those.
+// Characters to escape. A carriage return would be read as a line feed. Other control characters are illegal in XML 1.0 in any form; S3 writes them
+// as references too, and has `encoding-type=url` for clients whose parser refuses those.
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
 const SPECIAL = /[&<>"\u0000-\u0008\u000b-\u001f\ufffe\uffff]/g;
 
@@ -53,7 +53,7 @@ function reference(character: string): string {
   }
 }
 
-/** Of keys in lists with `encoding-type=url`. A space is not written as a plus sign, because some clients leave that as it is. */
+/** Encodes a key for listings with `encoding-type=url`. A space does not become a plus sign, because some clients don't decode that. */
 export const urlEncoded = (key: string): string =>
   encodeURIComponent(key).replace(/%2F|[!'()*]/g, (match) =>
     match === '%2F' ? '/' : `%${match.charCodeAt(0).toString(16).toUpperCase()}`,

@@ -6,7 +6,7 @@ import type { OpenStore } from '../store/open-store.ts';
 
 const CODES = { NoSuchBucket: 'NoSuchBucket', BucketNotEmpty: 'ObjectExists', QuotaExceeded: 'QuotaExceeded' } as const;
 
-/** Answers the service `oss-files`. */
+/** Handlers of the RPC service `oss-files`. */
 export const filesHandlers = ({ store }: { store: OpenStore }) => ({
   list: ({ bucket, prefix, after }: Request<'list'>) =>
     explained(async () => {
@@ -14,7 +14,7 @@ export const filesHandlers = ({ store }: { store: OpenStore }) => ({
       const found = objects.map(({ key, versionId, content, modifiedAtMs, etag }) => ({
         key,
         size: content.size,
-        // Without versioning, the id stays the same when an object is replaced.
+        // Includes ETag and time, because without versioning the id stays the same when an object is replaced.
         version: `${versionId} ${etag} ${modifiedAtMs}`,
         modifiedAtMs,
       }));

@@ -4,7 +4,7 @@ import { S3Error } from '../core/s3-error.ts';
 import type { Bucket } from '../store-contract.ts';
 import type { Incoming } from './request.ts';
 
-/** Headers that let a web page of another origin read the answer, if the bucket allows it. Other clients don't need them. */
+/** CORS response headers for a cross-origin request that the bucket allows; otherwise undefined. */
 export function answerCors({ method, headers }: Incoming, bucket: Bucket): Record<string, string> | undefined {
   const rules = bucket.settings.cors as readonly CorsRule[] | undefined;
   if (headers.origin === undefined || !rules) return undefined;
@@ -12,7 +12,7 @@ export function answerCors({ method, headers }: Incoming, bucket: Bucket): Recor
   return corsHeaders(rules, parseCorsRequest(headers.origin, wanted, utf8(headers['access-control-request-headers'])));
 }
 
-/** Answers the question of a browser whether it may send a request. It comes without a signature, so a bucket without rules looks like none. */
+/** Answers a CORS preflight request. It is unsigned, so a missing bucket gets the same error as a bucket without rules. */
 export function answerPreflight({ headers, key }: Incoming, bucket: Bucket | undefined): Readonly<Record<string, string>> {
   const { origin } = headers;
   const method = headers['access-control-request-method'] ?? '';

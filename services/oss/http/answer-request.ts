@@ -18,15 +18,18 @@ import type { Incoming, S3Request } from './request.ts';
 export interface RequestContext {
   readonly store: ObjectStore;
   readonly findKey: FindKey;
-  /** A bucket is also at `bucket.<domain>`. */
+  /** Domains for virtual-hosted addressing: `bucket.<domain>`. */
   readonly domains: readonly string[];
   readonly region: string;
   readonly cluster: string;
-  /** The tables of SQL, for other engines. @default none */
+  /** Access to the ODPS tables, which are served to other engines through Iceberg. @default none */
   readonly tables?: Tables;
 }
 
-/** Does what a request asks for. `onCall` is told the action as soon as it is known. Rejects with an S3Error for everything that is the client's fault. */
+/**
+ * Routes, authenticates, authorizes and runs one S3 request. `onCall` gets the action as soon as it is known. Rejects with an S3Error for every
+ * client error.
+ */
 export async function answerRequest(
   context: RequestContext,
   message: IncomingMessage,
@@ -81,12 +84,12 @@ async function forWebsite(context: RequestContext, incoming: Incoming, onCall: (
   const bucket = await findBucket(context.store, incoming.bucket);
   const request = { ...incoming, query: NO_QUERY, body: await bodyOf(incoming) };
   const website = bucket?.settings.website as Website | undefined;
-  // A bucket without a website looks like none.
+  // Same error for both, so that bucket names are not revealed.
   if (!bucket || !website) return errorPage(new S3Error('NoSuchWebsiteConfiguration'), request);
   return forReader(request, bucket, () => answerWebsite({ ...callOf(context, request), bucket }, website));
 }
 
-/** For those without a signature, who are not told which buckets there are. */
+/** Undefined instead of NoSuchBucket, for anonymous callers, who must not learn which buckets exist. */
 async function findBucket(store: ObjectStore, name: string | undefined): Promise<Bucket | undefined> {
   if (name === undefined) return undefined;
   return store.bucket(name).catch((error) => {
@@ -103,7 +106,7 @@ async function runOn(call: Exclude<Call, { of: 'service' }>, shared: ServiceCall
   return call.of === 'bucket' ? call.run(shared) : call.run({ ...shared, key: request.key! });
 }
 
-/** Adds what lets a web page of another origin read the answer, also if the request failed. */
+/** Runs an operation and adds CORS headers to its response or error. */
 async function forReader(request: S3Request, bucket: Bucket, run: () => Promise<Answer>): Promise<Answer> {
   const cors = answerCors(request, bucket);
   try {
@@ -111,7 +114,7 @@ async function forReader(request: S3Request, bucket: Bucket, run: () => Promise<
     return cors ? { ...answer, headers: { ...answer.headers, ...cors } } : answer;
   } catch (error) {
     if (!(error instanceof S3Error)) throw error;
-    // Whoever did not sign the request is not told that there was an object once.
+    // Anonymous callers must not learn that a deleted object existed.
     const { 'x-amz-delete-marker': _marker, 'x-amz-version-id': _version, ...plain } = error.headers;
     throw new S3Error(error.code, error.message, error.details, { ...(request.caller ? error.headers : plain), ...cors });
   }

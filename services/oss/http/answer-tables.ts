@@ -1,4 +1,4 @@
-/** Lets other engines read the tables of SQL: a catalogue with the REST protocol of Iceberg, and a bucket with the files that it names. Nothing can be written. */
+/** Serves ODPS tables read-only to other engines: an Iceberg REST catalogue, and a virtual bucket with the files that it names. */
 import type { Queryable } from '../../base/database.ts';
 import type { IcebergHandler } from '../../odps/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
@@ -14,7 +14,7 @@ import { bodyOf } from './payload.ts';
 import type { Incoming } from './request.ts';
 import { schemeOf } from './scheme.ts';
 
-/** Where the tables are. */
+/** The stores that hold the tables. */
 export interface Tables {
   readonly iceberg: IcebergHandler;
   readonly db: Queryable;
@@ -33,7 +33,7 @@ export function answerTables(context: Context, incoming: Incoming, onCall: (acti
 
 async function forCatalogue(context: Context, incoming: Incoming): Promise<Answer> {
   const { method, headers, rawPath, query } = incoming;
-  // A proxy in front of this server may speak TLS in its place.
+  // A reverse proxy may terminate TLS.
   const scheme = headers['x-forwarded-proto'] === 'https' ? 'https' : schemeOf(incoming);
   const { status, body } = await context.iceberg.answerCatalogue(context, {
     method,
@@ -44,7 +44,7 @@ async function forCatalogue(context: Context, incoming: Incoming): Promise<Answe
     body: async () => readText(await bodyOf(incoming), FORM_BYTES_MAX),
   });
   if (!body) return { status };
-  // Some answers have a key.
+  // `no-store`, because some responses contain credentials.
   return { status, headers: { 'content-type': 'application/json', 'cache-control': 'no-store' }, body: JSON.stringify(body) };
 }
 
@@ -64,7 +64,7 @@ async function readObject(context: Context, incoming: Incoming): Promise<Answer>
     versionId: 'null',
     isLatest: true,
     isDeleteMarker: false,
-    // What has a name never changes.
+    // Table files are immutable, so the key can serve as ETag.
     etag: key,
     modifiedAtMs: object.modifiedAtMs,
     content: { size: object.size, extents: [] },

@@ -10,7 +10,7 @@ import type { Answer, BucketCall } from '../ops/operation.ts';
 import type { S3Request } from './request.ts';
 import { schemeOf } from './scheme.ts';
 
-/** Answers a browser as the website settings of a bucket say. The request has no query that an object would answer to. */
+/** Serves a request from a bucket's static website. The caller has removed the query, so that it selects no S3 operation. */
 export async function answerWebsite(call: BucketCall, website: Website): Promise<Answer> {
   const { request } = call;
   try {
@@ -38,7 +38,7 @@ async function answerPage(call: BucketCall, website: Website): Promise<Answer> {
     const late = redirectOf(website, address, error.status);
     if (late) return redirect(late);
     if (website.error === undefined) throw error;
-    // Whole, whatever part of the page was asked for.
+    // Drop the request headers, so that the whole error page is sent even for a range request.
     const whole = { ...call, request: { ...call.request, headers: {} } };
     const answer = await sendPage(whole, website.error).catch(() => {
       throw error;
@@ -65,7 +65,7 @@ const isThere = (call: BucketCall, key: string): Promise<boolean> =>
     },
   );
 
-/** A browser that already has the current version gets an S3Error too. */
+/** 304 Not Modified is thrown as an S3Error too, but is no failure. */
 const isFailure = (error: unknown): error is S3Error => error instanceof S3Error && error.status >= 400;
 
 function addressFrom(request: S3Request): WebsiteRequest {

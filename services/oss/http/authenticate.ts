@@ -21,7 +21,7 @@ export async function authenticate(incoming: Incoming, options: AuthenticateOpti
   return { ...request, ...(signer ? { caller: signer.holder } : {}), body: await bodyOf(incoming, signer?.signing) };
 }
 
-/** Only presigned URLs may leave it out. */
+/** The payload hash that the signature covers. Only presigned URLs may omit it. */
 function payloadHash(incoming: Incoming): string {
   const kind = payloadKind(incoming);
   if (kind !== undefined) return kind;

@@ -17,8 +17,8 @@ type Request = Incoming & { readonly caller?: KeyHolder };
 const ABOUT_POLICY = ['s3:GetBucketPolicy', 's3:PutBucketPolicy', 's3:DeleteBucketPolicy'];
 
 /**
- * Throws AccessDenied unless the caller may do this. One of these is enough: a capability, ownership of the bucket, its policy, or its access control list. But
- * what the policy denies is denied to everyone. Only the policy itself stays open to those who administer the bucket, or nobody could change it.
+ * Throws AccessDenied unless the caller may do the action. One of these is enough: a capability, ownership of the bucket, its policy, or its ACL. An
+ * explicit Deny in the policy overrides them all, except that the bucket's administrators can always manage the policy itself.
  */
 export function authorize(request: Request, cluster: string, action: string, bucket: Bucket, key?: string): void {
   const { caller } = request;
@@ -38,12 +38,12 @@ export function authorize(request: Request, cluster: string, action: string, buc
   if (!isGranted(grants, caller?.accessKeyId, exactAction)) throw new S3Error('AccessDenied');
 }
 
-/** Of a bucket that does not exist yet, only the name is known. */
+/** Only a capability can allow this, because the bucket has no owner or policy yet. */
 export function authorizeCreation(request: Request, cluster: string, bucket: string): void {
   if (!isCapable(request, cluster, 's3:CreateBucket', bucket)) throw new S3Error('AccessDenied');
 }
 
-/** Reading `?versionId=…` is an action of its own, such as `s3:GetObjectVersionTagging`. */
+/** A request with `?versionId=…` needs a different action, such as `s3:GetObjectVersionTagging`. */
 const onVersion = (action: string): string => action.replace(/^(s3:(?:Get|Put|Delete)Object)(|Tagging|Attributes)$/, '$1Version$2');
 
 function isCapable({ caller, query }: Request, cluster: string, action: string, bucket: string, key?: string): boolean {
@@ -77,7 +77,7 @@ function refusal(caller: KeyHolder | undefined, action: string, resource: string
 const POLICIES_MAX = 1000;
 const parsed = new Map<string, Policy>();
 
-/** The policy of a bucket. It is needed for each request, so what was parsed is kept. */
+/** The parsed policy of a bucket. Cached, because every request needs it. */
 function bucketPolicy({ settings }: Bucket): Policy | undefined {
   const text = settings.policy as string | undefined;
   if (text === undefined) return undefined;
@@ -89,7 +89,7 @@ function bucketPolicy({ settings }: Bucket): Policy | undefined {
   return policy;
 }
 
-/** What conditions of policies can ask about a request. Keys are in lower case. */
+/** The values of policy condition keys for a request. Keys are in lowercase. */
 function factsOf({ message, headers, query, caller }: Incoming & { readonly caller?: KeyHolder }, nowMs: number): Facts {
   const socket = message.socket as TLSSocket;
   return (key) => {

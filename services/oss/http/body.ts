@@ -6,7 +6,7 @@ import { createHasher, type Hasher } from './checksums.ts';
 import type { Body } from './request.ts';
 import { refuseSignature } from './signatures.ts';
 
-/** What is known of the bytes before they arrive. */
+/** What the request headers declare about the body; it is verified while the body is read. */
 export interface BodyOptions {
   readonly size?: number | undefined;
   /** In hex. */
@@ -60,7 +60,7 @@ class CheckedBody implements Body {
     return hashers;
   }
 
-  /** @returns the checksum after the bytes */
+  /** @returns the checksum from the trailer, if any */
   async *#read(hashers: readonly Hasher[]): AsyncGenerator<Buffer, string | undefined> {
     const { chunking, checksum } = this.#options;
     const announced = checksum?.value === undefined ? checksum?.algorithm : undefined;
@@ -96,7 +96,7 @@ class CheckedBody implements Body {
 
 const BROKEN_OFF = ['ECONNRESET', 'ERR_STREAM_PREMATURE_CLOSE'];
 
-/** The client may close the connection in the middle of the body. */
+/** Converts read errors to S3 errors: a connection closed in mid-body, or a bad chunk signature. */
 function brokenOff(error: NodeJS.ErrnoException): never {
   if (BROKEN_OFF.includes(error.code ?? '')) throw new S3Error('IncompleteBody');
   refuseSignature(error);

@@ -33,7 +33,7 @@ import { putPart } from '../ops/put-part.ts';
 import { startUpload } from '../ops/start-upload.ts';
 import type { Incoming } from './request.ts';
 
-/** A call of the protocol, with the action that its caller must be allowed to do. Some check the right to each object themselves. */
+/** An S3 operation, with the action that its caller needs. Without an action, the operation checks each object itself. */
 export type Call =
   | { readonly of: 'service'; readonly action: string; readonly run: Operation<ServiceCall> }
   | { readonly of: 'bucket'; readonly action: string | undefined; readonly run: Operation<BucketCall> }
@@ -42,8 +42,8 @@ export type Call =
 type Method = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
 
 /**
- * By the name in the query that selects a call, then by HTTP method. The empty name is for requests without any of the others. One that has a name, but with
- * another method, is refused: without its name, `DELETE /bucket?cors` would remove the bucket.
+ * Operations by subresource (a query parameter), then by HTTP method. The empty name is for requests without a subresource. A subresource with an
+ * unsupported method is refused instead of falling back; otherwise `DELETE /bucket?cors` could remove the bucket.
  */
 type Calls = ReadonlyMap<string, Partial<Record<Method, Call>>>;
 
@@ -51,7 +51,7 @@ const service = (action: string, run: Operation<ServiceCall>): Call => ({ of: 's
 const bucket = (action: string, run: Operation<BucketCall>): Call => ({ of: 'bucket', action: `s3:${action}`, run });
 const object = (action: string, run: Operation<ObjectCall>): Call => ({ of: 'object', action: `s3:${action}`, run });
 
-/** Without a bucket, so that clients hear of it whatever else is wrong. */
+/** A service-level call, so that clients get NotImplemented before any error about the bucket. */
 const NOT_IMPLEMENTED = service('*', notImplemented);
 const UNSUPPORTED = { GET: NOT_IMPLEMENTED, PUT: NOT_IMPLEMENTED, POST: NOT_IMPLEMENTED, DELETE: NOT_IMPLEMENTED };
 
@@ -64,7 +64,7 @@ const OF_BUCKET = callsOf({
     GET: bucket('ListBucket', listObjects),
     HEAD: bucket('ListBucket', headBucket),
     PUT: service('CreateBucket', createBucket),
-    // From a form in a web page, which names the key.
+    // A browser form upload; the form names the key.
     POST: object('PutObject', postObject),
     DELETE: bucket('DeleteBucket', deleteBucket),
   },
@@ -155,7 +155,7 @@ const OF_OBJECT = callsOf({
 const COPY_OBJECT = object('PutObject', copyObject);
 const COPY_PART = object('PutObject', copyPart);
 
-/** Which call a request is. */
+/** Selects the operation for a request. */
 export function findCall(incoming: Incoming): Call {
   const { method, query, key } = incoming;
   const table = key !== undefined ? OF_OBJECT : incoming.bucket !== undefined ? OF_BUCKET : OF_SERVICE;
@@ -181,7 +181,7 @@ function select(table: Calls, query: ReadonlyMap<string, string>): Partial<Recor
   return table.get('')!;
 }
 
-/** Parts of calls that would otherwise do something else than the client means. */
+/** Rejects queries that would otherwise select a different operation than the client means. */
 function checkQuery({ method, query }: Incoming): void {
   if (method === 'GET' && query.has('uploads')) {
     throw new S3Error('InvalidRequest', 'Key is not expected for the GET method ?uploads subresource');

@@ -5,11 +5,11 @@ import type { ChecksumAlgorithm } from '../store-contract.ts';
 
 export interface Hasher {
   update(bytes: Uint8Array): unknown;
-  /** Ends it. */
+  /** Finalises the hash. */
   digest(): Buffer;
 }
 
-/** The polynomial of NVMe, with its bits reversed. */
+/** The CRC-64/NVME polynomial, in reversed bit order. */
 const NVME = '9a6c9329ac4bc9b5';
 
 export function createHasher(algorithm: ChecksumAlgorithm): Hasher | Promise<Hasher> {
@@ -51,8 +51,8 @@ class Crc implements Hasher {
 }
 
 /**
- * An instance in WebAssembly takes a millisecond to create, so all bodies share one per algorithm. The state of a body is saved when another body needs the
- * instance. So a body that comes in one piece never saves any.
+ * A WebAssembly hasher takes a millisecond to create, so all bodies share one per algorithm. A body's state is saved only when another body needs the
+ * hasher, so never for a body that arrives in one piece.
  */
 interface Instance {
   readonly hasher: IHasher;

@@ -2,14 +2,14 @@ import { S3Error } from '../core/s3-error.ts';
 
 /** A form that a browser sends as `multipart/form-data` (RFC 7578). */
 export interface FormData {
-  /** Those before the file, with names in lower case. */
+  /** The fields before the file, with lowercase names. */
   readonly fields: Map<string, string>;
   readonly fileName: string;
   /** The first file. Whatever follows it is not read. */
   readonly file: AsyncIterable<Buffer>;
 }
 
-/** Of all fields together. */
+/** Total size limit of all fields. */
 const FIELDS_BYTES_MAX = 64 * 1024;
 
 /** Errors: MalformedPOSTRequest, MaxMessageLengthExceeded, InvalidArgument. */
@@ -22,7 +22,7 @@ export async function readFormData(source: AsyncIterable<Buffer>, contentType: s
   await parts.readUntil(delimiter);
   const fields = new Map<string, string>();
   for (;;) {
-    // The delimiter after the last part has two dashes more.
+    // The delimiter after the last part ends with two more dashes.
     if ((await parts.readUntil(LINE_END)).includes('-')) throw noFile();
     const head = (await parts.readUntil(HEAD_END)).toString('utf8');
     const name = parameterOf(head, 'name')?.toLowerCase();
@@ -40,7 +40,7 @@ const parameterOf = (head: string, name: string): string | undefined =>
 
 class DelimitedReader {
   readonly #source: AsyncIterator<Buffer>;
-  /** Begins with the line break that the first delimiter would otherwise lack. */
+  /** Buffered bytes. Starts with the line break that the first delimiter would otherwise lack. */
   #rest: Buffer = Buffer.from('\r\n');
   #readBytes = 0;
 
@@ -66,7 +66,7 @@ class DelimitedReader {
   async *bytesUntil(delimiter: Buffer): AsyncGenerator<Buffer, void> {
     for (;;) {
       const end = this.#rest.indexOf(delimiter);
-      // The delimiter may have begun in the last bytes.
+      // Hold back the last bytes, which may be the start of a delimiter.
       const sure = end >= 0 ? end : Math.max(0, this.#rest.length - delimiter.length + 1);
       if (sure > 0) yield this.#rest.subarray(0, sure);
       if (end >= 0) return;

@@ -7,8 +7,8 @@ const WEBSITE = '.website';
 export const NO_QUERY: ReadonlyMap<string, string> = new Map();
 
 /**
- * Reads the address of a request: `/bucket/key`, or `/key` at the host `bucket.<domain>`, or `bucket.website.<domain>` for the bucket's website. Whatever follows
- * the bucket is the key, byte by byte. Slashes, dots and plus signs in it mean nothing.
+ * Parses a request's URL: `/bucket/key`, or `/key` at the host `bucket.<domain>`, or `bucket.website.<domain>` for the bucket's website. Everything
+ * after the bucket is the key, verbatim: slashes, dots and plus signs in it are not interpreted.
  */
 export function readAddress(message: IncomingMessage, id: string, domains: readonly string[]): Incoming {
   const url = message.url!;
@@ -39,7 +39,7 @@ function bucketOfHost(host: string, domains: readonly string[]): string | undefi
 function readKey(raw: string): string | undefined {
   if (raw === '') return undefined;
   const key = decoded(raw);
-  // No character takes more than three bytes for each unit of length.
+  // A UTF-16 code unit takes at most three bytes in UTF-8, so short keys need no count.
   const size = key.length * 3 > KEY_BYTES_MAX ? Buffer.byteLength(key) : 0;
   if (size > KEY_BYTES_MAX) throw new S3Error('KeyTooLongError', undefined, { Size: `${size}`, MaxSizeAllowed: `${KEY_BYTES_MAX}` });
   return key;
@@ -58,7 +58,7 @@ function readQuery(raw: string): ReadonlyMap<string, string> {
 
 const queryText = (raw: string): string => decoded(raw.includes('+') ? raw.replaceAll('+', ' ') : raw);
 
-/** Node gives the bytes of an address as Latin-1, but clients mean UTF-8. */
+/** Node decodes the bytes of a URL as Latin-1, but clients mean UTF-8. */
 function decoded(raw: string): string {
   if (/^[!-$&-~ ]*$/.test(raw)) return raw;
   try {

@@ -5,7 +5,7 @@ import { S3Error } from '../core/s3-error.ts';
 import { createBody } from './body.ts';
 import type { Body, Incoming } from './request.ts';
 
-/** Of an object that is sent in one request. */
+/** Size limit of an object that is sent in one request. */
 const UPLOAD_BYTES_MAX = 5 * 1024 ** 3;
 
 const SHA256 = /^[0-9a-f]{64}$/i;
@@ -13,7 +13,7 @@ const UNSIGNED = 'UNSIGNED-PAYLOAD';
 const TRAILER = '-TRAILER';
 const UNSIGNED_CHUNKS = `STREAMING-UNSIGNED-PAYLOAD${TRAILER}`;
 const SIGNED_CHUNKS = 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD';
-/** Signed with a pair of keys, which this server does not know. */
+/** Asymmetric signatures (SigV4A), which this server does not support. */
 const OTHER_CHUNKS = 'STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD';
 const KINDS = [UNSIGNED, UNSIGNED_CHUNKS, SIGNED_CHUNKS, SIGNED_CHUNKS + TRAILER, OTHER_CHUNKS, OTHER_CHUNKS + TRAILER];
 
@@ -28,8 +28,8 @@ export function payloadKind(incoming: Incoming): string | undefined {
 }
 
 /**
- * The body of a request. Bytes of objects are checked while they are read. Documents are small, so if the request is signed they are checked here, and
- * a wrong one does and tells nothing.
+ * The body of a request. Object data is verified as it streams. A signed XML or JSON document is small, so it is verified here in advance; a tampered
+ * one then has no effect and reveals nothing.
  */
 export async function bodyOf(incoming: Incoming, signing?: ChunkSigning): Promise<Body> {
   const kind = (incoming.headers['x-amz-content-sha256'] as string | undefined) ?? UNSIGNED;
@@ -66,20 +66,20 @@ function chunkedBody(incoming: Incoming, kind: string, isObject: boolean, signin
   });
 }
 
-/** An answer can still be sent if reading stops early. */
+/** Keeps the socket open if reading stops early, so that a response can still be sent. */
 const bytesOf = ({ message }: Incoming): AsyncIterable<Buffer> => message.iterator({ destroyOnReturn: false });
 
-/** Parts of an object that are set by documents. */
+/** Subresources of an object whose PUT body is a document instead of object data. */
 const SUBRESOURCES = ['acl', 'legal-hold', 'retention', 'tagging'];
 
 const carriesObject = ({ method, key, query }: Incoming): boolean =>
   method === 'PUT' && key !== undefined && (query.size === 0 || !SUBRESOURCES.some((name) => query.has(name)));
 
-/** Calls that begin and end an upload in parts have checksums of the object, not of the body. */
+/** Whether checksum headers describe the body. When starting or completing a multipart upload, they describe the object. */
 const hasChecksum = ({ method, query }: Incoming): boolean =>
   method === 'PUT' || (method === 'POST' && !query.has('uploads') && !query.has('uploadId'));
 
-/** Undefined if it shows only at the end. */
+/** Undefined with chunked transfer encoding. */
 const contentLength = (headers: IncomingHttpHeaders): number | undefined =>
   headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : undefined;
 
@@ -98,7 +98,7 @@ function checkSize(size: number): number {
 /** The longest documents are lists of 1,000 keys of 1,024 bytes, which take six times as much if each byte is escaped. */
 const DOCUMENT_BYTES_MAX = 8 * 1024 ** 2;
 
-/** Reads and checks all of a body, which can then be read again. */
+/** Reads and verifies a whole body, and returns a buffered copy. */
 async function checkDocument(body: Body): Promise<Body> {
   if ((body.size ?? 0) > DOCUMENT_BYTES_MAX) throw tooLong();
   const pieces: Buffer[] = [];

@@ -21,16 +21,16 @@ import { refuseSignature, SIGNED_SERVICE } from './signatures.ts';
 import { withHeaders } from './with-headers.ts';
 
 const AUTH_FIELDS = ['policy', 'x-amz-algorithm', 'x-amz-credential', 'x-amz-date', 'x-amz-signature'];
-/** Fields that are used up here, and headers that only the browser sets. */
+/** Fields that don't become headers: those consumed here, and headers that only the browser may set. */
 const NO_HEADERS = ['key', 'policy', 'tagging', 'host', 'origin', 'referer', 'user-agent'];
 const KEY_BYTES_MAX = 1024;
-/** The policy says until when a form is valid, but no signature is valid for longer than this. */
+/** Upper limit for the age of a form's signature, whatever expiry its policy states. */
 const SIGNED_MS_MAX = SIGNATURE_S_MAX * 1000;
 
 export const isPostForm = ({ method, bucket, key, query }: Incoming): boolean =>
   method === 'POST' && bucket !== undefined && key === undefined && !query.has('delete');
 
-/** Reads an upload from a form in a web page as a request that puts an object: fields become its headers. */
+/** Converts a browser form upload to a PutObject request: the fields become headers. */
 export async function readPostForm(incoming: Incoming, options: AuthenticateOptions): Promise<S3Request> {
   const contentType = incoming.headers['content-type'] ?? '';
   if (!/^multipart\/form-data\b/i.test(contentType))
@@ -56,7 +56,7 @@ export async function readPostForm(incoming: Incoming, options: AuthenticateOpti
   return { ...request, key, caller: signer, body };
 }
 
-/** Those of the browser say nothing of the object. */
+/** Drops most of the browser's headers, because they describe the form and not the object. */
 function withoutHeaders(incoming: Incoming): Incoming {
   const { host, origin, referer, 'user-agent': userAgent } = incoming.headers;
   const message: IncomingMessage = Object.create(incoming.message, { rawHeaders: { value: [] } });

@@ -2,7 +2,7 @@ import { XMLParser, XMLValidator } from 'fast-xml-parser';
 import type { XmlElement } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 
-/** Requests of S3 are at most four elements deep. */
+/** Generous: S3 request documents are at most four elements deep. */
 const DEPTH_MAX = 20;
 
 /** Entities are left to `decoded`, because the parser counts references against limits that long lists of keys exceed. */
@@ -20,7 +20,7 @@ const parser = new XMLParser({
   maxNestedTags: DEPTH_MAX,
 });
 
-/** What the parser makes of an element: its name with its content, and `:@` with its attributes. */
+/** A parsed element: its name maps to its content, and `:@` to its attributes. */
 type Node = Record<string, unknown>;
 
 /** @returns the root element. Documents that declare their own entities are refused. */

@@ -2,40 +2,40 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { KeyHolder } from '../../access-keys/client.ts';
 import type { Checksum, ChecksumAlgorithm } from '../store-contract.ts';
 
-/** A request whose address was read. Its signature was not checked yet. */
+/** A request whose URL is parsed, but whose signature is not checked yet. */
 export interface Incoming {
   readonly message: IncomingMessage;
-  /** Returned to the client in `x-amz-request-id`, and in the log. */
+  /** Request id, sent in `x-amz-request-id` and logged. */
   readonly id: string;
   readonly method: string;
   readonly headers: IncomingHttpHeaders;
   /** As sent, still encoded: signatures cover them. `rawQuery` has no question mark. */
   readonly rawPath: string;
   readonly rawQuery: string;
-  /** Decoded. Of several values of a name, the first. */
+  /** Decoded query parameters. For a repeated name, the first value. */
   readonly query: ReadonlyMap<string, string>;
   readonly bucket?: string;
   readonly key?: string;
-  /** Whether it came to the address of the bucket's website. */
+  /** Whether the request came to the bucket's website host. */
   readonly isForWebsite?: boolean;
 }
 
 /** The body, without the framing of signed chunks. It can be read once. Reading fails with an S3Error if a signature, length or checksum is wrong. */
 export interface Body extends AsyncIterable<Buffer> {
-  /** Without framing, if the client tells it. */
+  /** Payload size without framing, if the client declares it. */
   readonly size?: number;
-  /** After the end: of all bytes, in hex. */
+  /** MD5 of the payload in hex. Set once the body is read. */
   readonly md5: string;
-  /** After the end: the checksum that the client has sent, or that `calculate` asked for. */
+  /** The checksum that the client sent, or that `calculate` asked for. Set once the body is read. */
   readonly checksum?: Checksum;
-  /** The algorithm of the checksum that the client sends, in a header or after the body. */
+  /** The algorithm of the checksum that the client sends, in a header or a trailer. */
   readonly checksumAlgorithm?: ChecksumAlgorithm;
   /** Call it before reading if a checksum is needed and the client sends none. */
   calculate(algorithm: ChecksumAlgorithm): void;
 }
 
 export interface S3Request extends Incoming {
-  /** Undefined if nobody signed it. */
+  /** Undefined for an anonymous request. */
   readonly caller?: KeyHolder;
   readonly body: Body;
 }

@@ -1,5 +1,4 @@
 import type { TLSSocket } from 'node:tls';
 import type { Incoming } from './request.ts';
 
-/** How the client has reached this server. */
 export const schemeOf = ({ message }: Incoming): 'http' | 'https' => ((message.socket as TLSSocket).encrypted ? 'https' : 'http');

@@ -6,7 +6,7 @@ import { xmlGroup, xmlText } from '../core/xml.ts';
 import type { S3Error } from '../error.ts';
 import type { Answer } from '../ops/operation.ts';
 
-/** Rejects if the connection breaks in the middle of a stream, or the stream fails. Then the client sees that bytes are missing. */
+/** Writes a response. Rejects if the connection or the body stream breaks midway; the client then sees a truncated body. */
 export async function sendAnswer(response: ServerResponse, id: string, { status = 200, headers = {}, body }: Answer): Promise<void> {
   const sent = ['x-amz-request-id', id];
   for (const name in headers) if (headers[name] !== undefined) sent.push(name, headers[name]);
@@ -15,7 +15,7 @@ export async function sendAnswer(response: ServerResponse, id: string, { status 
     return sendBytes(body, response);
   }
   if (typeof body === 'string' && body !== '' && headers['content-type'] === undefined) sent.push('content-type', 'application/xml');
-  // Without a body, a length would tell a cache how long the object is.
+  // Don't send a length of 0 for these: a cache would take it as the object's size.
   const isLengthUnknown = status === 204 || status === 304 || (response.req.method === 'HEAD' && body === undefined);
   if (headers['content-length'] === undefined && !isLengthUnknown) {
     sent.push('content-length', `${typeof body === 'string' ? Buffer.byteLength(body) : (body?.length ?? 0)}`);
@@ -26,9 +26,8 @@ export async function sendAnswer(response: ServerResponse, id: string, { status 
 
 export function errorAnswer(error: S3Error, { id, method, path }: { id: string; method: string; path: string }): Answer {
   const { status, details } = error;
-  // Clients that named another region repeat the request with this one. They can read it from the body only if there is one.
+  // Clients that signed for the wrong region retry with this one. The header is needed because not every response has a body.
   const headers = details.Region === undefined ? error.headers : { ...error.headers, 'x-amz-bucket-region': details.Region };
-  // Neither has a body.
   if (method === 'HEAD' || status === 304) return { status, headers };
   return { status, headers, body: errorXml(error, id, path) };
 }
@@ -43,7 +42,7 @@ export const errorXml = ({ code, message, details }: S3Error, id: string, path: 
     xmlText('RequestId', id),
   )}`;
 
-/** Sends stored bytes no faster than the client reads them, and returns their memory. Rejects if the connection or the source breaks. */
+/** Streams a body with backpressure, and recycles each buffer once it is sent. Rejects if the connection or the source breaks. */
 async function sendBytes(source: Readable, response: ServerResponse): Promise<void> {
   const closed = new AbortController();
   response.once('close', () => closed.abort(new Error('the client has left')));

@@ -40,7 +40,7 @@ async function answer(options: ServeOptions, id: string, message: IncomingMessag
       errorAnswer(toS3Error(error, request, options.log), request),
     );
     const isUnsent = message.headers.expect !== undefined && !message.readableDidRead && !message.complete;
-    // Whatever the client still sends must be read, or it never sees the answer. An operation that gave up may still listen for it.
+    // Drain the request body, or the client never sees the response. An operation that gave up may have left a listener on it.
     if (!isUnsent && !message.complete) message.removeAllListeners('readable').resume();
     await sendAnswer(response, id, isUnsent ? { ...found, headers: { ...found.headers, connection: 'close' } } : found);
   } catch (error) {
@@ -49,7 +49,7 @@ async function answer(options: ServeOptions, id: string, message: IncomingMessag
   }
 }
 
-/** Clients with a large body ask before they send it. So they hear of a refusal at once. */
+/** Sends `100 Continue` only when the body is first read, so that a refused client does not send a large body. */
 function continueWhenRead(message: IncomingMessage, response: ServerResponse): void {
   const read = message._read;
   message._read = (size) => {
@@ -65,14 +65,14 @@ function toS3Error(error: unknown, request: object, log: Logger): S3Error {
   return new S3Error('InternalError');
 }
 
-/** Unique without asking for randomness each time. */
+/** Request ids: a random prefix and a counter, which is cheaper than randomness for each request. */
 function requestIds(): () => string {
   const start = randomBytes(5).toString('hex').toUpperCase();
   let count = 0;
   return () => start + (count++).toString(16).toUpperCase().padStart(10, '0');
 }
 
-/** Answers what is no HTTP, is too long or comes too slowly. */
+/** Responds to requests that are malformed, too long or too slow. */
 function refuse(error: NodeJS.ErrnoException, socket: Duplex, id: string): void {
   if (!socket.writable || error.code === 'ECONNRESET') return void socket.destroy();
   const body = errorXml(refusalOf(error), id, '');

@@ -1,10 +1,10 @@
 import { SignatureError } from '../../access-keys/client.ts';
 import { S3Error } from '../core/s3-error.ts';
 
-/** What signatures call this service. */
+/** The service name in a signature's credential scope. */
 export const SIGNED_SERVICE = 's3';
 
-/** Throws the error again, in the way of S3 if it is about a signature. */
+/** Rethrows an error, converting a SignatureError to an S3Error. */
 export function refuseSignature(error: unknown): never {
   throw error instanceof SignatureError ? new S3Error(error.code, error.problem, error.details) : error;
 }

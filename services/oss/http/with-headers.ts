@@ -4,7 +4,7 @@ import type { Incoming } from './request.ts';
 
 type Texts = Iterable<readonly [name: string, text: string]>;
 
-/** Adds headers to a request that says them elsewhere. Metadata is read from the headers as they were sent, so they are added there too. */
+/** Adds headers that came in form fields or the query. They go into `rawHeaders` too, from which metadata is read. */
 export function withHeaders(incoming: Incoming, texts: Texts): Incoming {
   const headers: IncomingHttpHeaders = { ...incoming.headers };
   const rawHeaders = [...incoming.message.rawHeaders];
@@ -16,7 +16,7 @@ export function withHeaders(incoming: Incoming, texts: Texts): Incoming {
   return { ...incoming, message, headers };
 }
 
-/** Node has headers in Latin-1. A line break would be stored, and then the object could not be read any more. */
+/** Encodes a value as Node holds headers (Latin-1). Rejects control characters: a stored line break would make the object unreadable. */
 function headerValue(name: string, text: string): string {
   const value = Buffer.from(text, 'utf8').toString('latin1');
   if (/^[\w.!#$%&'*+^`|~-]+$/.test(name) && /^[\t\x20-\x7e\x80-\xff]*$/.test(value)) return value;
@@ -26,10 +26,10 @@ function headerValue(name: string, text: string): string {
   });
 }
 
-/** What presigned URLs may say of an object instead of headers. Checksums are left out: some clients sign that of an empty body. */
+/** Headers that a presigned URL may carry in its query. Checksums are excluded: some clients sign the checksum of an empty body. */
 const IN_QUERY = /^x-amz-(meta-.+|tagging|object-lock-.+|website-redirect-location)$/;
 
-/** Signers put headers into the URL, so that whoever uses it need not know them. */
+/** Turns query parameters into headers. Signers move headers into the URL, so that its user need not send them. */
 export function withHeadersOfQuery(incoming: Incoming): Incoming {
   const texts = [...incoming.query]
     .map(([name, text]) => [name.toLowerCase(), text] as const)

@@ -5,7 +5,7 @@ import { S3Error } from '../error.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
-/** The daily work on objects carries the rules out. */
+/** Only stores the rules; the daily lifecycle workflow applies them. */
 export const putBucketLifecycle: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const lifecycle = parseLifecycle(await readDocument(request.body));
   await store.changeBucket(bucket.name, { settings: { lifecycle } });

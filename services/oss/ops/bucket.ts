@@ -23,7 +23,7 @@ export const createBucket: Operation<ServiceCall> = async ({ request, store, reg
   const text = await readText(request.body);
   const configuration = text === '' ? undefined : readXml(text);
   const location = textOf(configuration, 'LocationConstraint');
-  // The default region has no name here, as in S3.
+  // As in S3, us-east-1 must not be named as a location constraint.
   if (location && (location !== region || location === 'us-east-1')) {
     throw new S3Error('InvalidLocationConstraint', undefined, { LocationConstraint: location });
   }
@@ -41,7 +41,7 @@ export const createBucket: Operation<ServiceCall> = async ({ request, store, reg
 export const deleteBucket: Operation<BucketCall> = async ({ store, bucket }) => {
   await store.removeBucket(bucket.name).catch((error) => {
     if (!(error instanceof S3Error) || error.code !== 'BucketNotEmpty' || bucket.versioning === 'off') throw error;
-    // It may look empty.
+    // Add a hint, because a versioned bucket may look empty.
     throw new S3Error(error.code, `${error.message} You must delete all versions in the bucket.`, error.details);
   });
   return { status: 204 };
@@ -49,7 +49,7 @@ export const deleteBucket: Operation<BucketCall> = async ({ store, bucket }) => 
 
 export const headBucket: Operation<BucketCall> = async ({ region }) => ({ headers: { 'x-amz-bucket-region': region } });
 
-/** The default region has no name here, as in S3. */
+/** As in S3, us-east-1 is reported as an empty location. */
 export const getBucketLocation: Operation<BucketCall> = async ({ region }) => ({
   body: xmlDocument('LocationConstraint', region === 'us-east-1' ? '' : region),
 });

@@ -28,7 +28,7 @@ export const completeUpload: Operation<ObjectCall> = async (call) => {
   try {
     return answerWith(call, await complete(call, id, wanted));
   } catch (error) {
-    // A client that has not seen the answer asks again, perhaps while the first request is under way.
+    // Idempotent: a client that missed the response retries, perhaps while the first request is still running.
     const isGone = error instanceof S3Error && (error.code === 'NoSuchUpload' || error.code === 'InvalidPart');
     const version = isGone ? await store.find(bucket.name, key) : undefined;
     if (version?.details.other?.uploadId === id) return answerWith(call, version);
@@ -105,7 +105,7 @@ function readSize(text: string | undefined): number | undefined {
   return Number(text);
 }
 
-/** Undefined if the parts have different ones. */
+/** The object's checksum, derived from those of its parts. Undefined if some part lacks one of this algorithm. */
 async function checksumOf(parts: readonly Part[], { algorithm, type }: UploadChecksum): Promise<Checksum | undefined> {
   const known = parts.flatMap(({ content, checksum }) =>
     checksum?.algorithm === algorithm ? [{ size: content.size, checksum: checksum.value }] : [],
@@ -117,7 +117,7 @@ async function checksumOf(parts: readonly Part[], { algorithm, type }: UploadChe
   return { algorithm, type, value: `${hasher.digest().toString('base64')}-${parts.length}` };
 }
 
-/** A client may leave out the number of parts. */
+/** Compares the client's checksum with the computed one. The client may omit the part count suffix. */
 function checkGiven(given: string, { algorithm, type, value }: Checksum, parts: number): void {
   const [digest, count, ...more] = given.split('-');
   if (!isChecksum(algorithm, digest!) || more.length > 0 || (count !== undefined && !/^\d+$/.test(count))) {

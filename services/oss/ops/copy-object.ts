@@ -13,7 +13,7 @@ import type { ObjectCall, Operation } from './operation.ts';
 
 const SIZE_MAX = 5 * 1024 ** 3;
 
-/** The copy refers to the same stored bytes. */
+/** Copies no data: the new object refers to the same stored bytes. */
 export const copyObject: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const { headers } = request;
@@ -78,7 +78,7 @@ function readAlgorithm(name: string | undefined): ChecksumAlgorithm | undefined 
   return algorithm;
 }
 
-/** The place that a source redirects to is not copied. */
+/** The source's website redirect is not copied; only the request can set one. */
 function withoutRedirect(headers: ObjectDetails['headers'], redirect: string | undefined): Record<string, string> {
   const { [REDIRECT]: _, ...rest } = headers ?? {};
   return redirect ? { ...rest, [REDIRECT]: redirect } : rest;

@@ -9,7 +9,7 @@ import { isoSeconds } from './answer-xml.ts';
 import { findSource } from './copy-source.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 
-/** All bytes are read, because the part needs checksums of its own. */
+/** Reads and rewrites the bytes, because the part needs its own checksums. */
 export const copyPart: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const number = parsePartNumber(request.query.get('partNumber') ?? '');

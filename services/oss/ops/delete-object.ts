@@ -22,7 +22,7 @@ export const deleteObject: Operation<ObjectCall> = async (call) => {
   };
 };
 
-/** Removes a version for good, or whatever versioning says if none is named. A locked version stays; a delete marker may hide it. */
+/** Deletes the named version permanently; without one, bucket versioning decides. A locked version stays, but a delete marker may hide it. */
 export function remove(call: BucketCall, key: string, versionId: string | undefined, expected: ExpectedObject): Promise<Removed> {
   const { store, bucket } = call;
   if (versionId !== undefined) checkVersionId(versionId);
@@ -35,7 +35,7 @@ export function remove(call: BucketCall, key: string, versionId: string | undefi
   return store.remove(bucket.name, key, { versionId, condition: isExpected || mayBeLocked ? condition : undefined });
 }
 
-/** Whether the client asks to end a retention in mode GOVERNANCE. Throws if it may not. */
+/** Whether the client asks to bypass a retention in mode GOVERNANCE. Throws if it lacks the right. */
 export function mayBypass({ request, bucket, allow }: BucketCall, key: string): boolean {
   if (String(request.headers['x-amz-bypass-governance-retention']).toLowerCase() !== 'true') return false;
   allow('s3:BypassGovernanceRetention', bucket, key);

@@ -5,7 +5,7 @@ import type { BucketCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
 const KEYS_MAX = 1000;
-/** More would only wait for the same rows. */
+/** Concurrent deletes. More would only wait for the same row locks. */
 const AT_ONCE = 50;
 
 interface Wanted {

@@ -7,7 +7,7 @@ export function checkVersionId(id: string): void {
   throw new S3Error('InvalidArgument', 'Invalid version id specified', { ArgumentName: 'versionId', ArgumentValue: id });
 }
 
-/** The version that a client asks for, or the latest. Delete markers have no content to work with. */
+/** The requested version, or else the latest. Throws for a delete marker, which has no content. */
 export async function findVersion(
   store: Pick<ObjectStore, 'find'>,
   bucket: Bucket,

@@ -36,7 +36,7 @@ export const getObjectAttributes: Operation<ObjectCall> = async (call) => {
     });
   }
   const version = await findVersion(store, bucket, key, request.query.get('versionId')).catch((error) => {
-    // Other calls tell that it is a delete marker.
+    // Unlike other operations, this one reports a delete marker as NoSuchKey.
     throw error instanceof S3Error && error.code === 'MethodNotAllowed' ? new S3Error('NoSuchKey', undefined, { Key: key }) : error;
   });
   return {

@@ -40,7 +40,7 @@ async function describe(call: ReadCall): Promise<{ version: ObjectVersion; answe
   answerHeaders['content-length'] = `${range ? range.end - range.start : size}`;
   if (range && size > 0) answerHeaders['content-range'] = `bytes ${range.start}-${range.end - 1}/${size}`;
   if (part && version.details.parts) answerHeaders['x-amz-mp-parts-count'] = `${version.details.parts.length}`;
-  // A checksum is of the whole object.
+  // The checksum covers the whole object, so it is not sent for a partial range.
   const isWhole = !range || range.end - range.start === size;
   if (isWhole && String(headers['x-amz-checksum-mode']).toUpperCase() === 'ENABLED') {
     Object.assign(answerHeaders, checksumHeaders(version.details.checksum));
@@ -57,7 +57,7 @@ function partOf({ content, details }: ObjectVersion, number: number): Range {
   return { start, end: start + parts[number - 1]!.size };
 }
 
-/** Clients may ask for other headers than those of the object, such as a file name for a browser. */
+/** Response headers that `response-*` query parameters can override, for example to give a browser a file name. */
 const OVERRIDES = ['cache-control', 'content-disposition', 'content-encoding', 'content-language', 'content-type', 'expires'] as const;
 
 function readOverrides({ request: { query, caller } }: ReadCall): Record<string, string> {
@@ -71,7 +71,7 @@ function readOverrides({ request: { query, caller } }: ReadCall): Record<string,
   return Object.fromEntries(found);
 }
 
-/** Headers are bytes, and Node takes each character for one. */
+/** Encodes a header value as UTF-8 bytes; Node writes each character as one byte. */
 function headerText(value: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they would end the header
   if (/[\u0000-\u0008\u000a-\u001f\u007f]/.test(value)) throw new S3Error('InvalidArgument');

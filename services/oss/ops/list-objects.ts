@@ -5,7 +5,7 @@ import type { ObjectVersion } from '../store-contract.ts';
 import { isoSeconds, keyWriter, ownerXml, prefixesXml } from './answer-xml.ts';
 import type { BucketCall, Operation } from './operation.ts';
 
-/** The first version of this call goes on after a key. */
+/** ListObjects version 1, which pages by key marker. */
 export const listObjects: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const { query } = request;
   const write = keyWriter(query.get('encoding-type'));
@@ -29,7 +29,7 @@ export const listObjects: Operation<BucketCall> = async ({ request, store, bucke
   };
 };
 
-/** The second version has tokens instead. */
+/** ListObjectsV2, which pages by continuation token. */
 export const listObjectsV2: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const { query } = request;
   if (query.get('list-type') !== '2') throw new S3Error('InvalidArgument');

@@ -11,7 +11,7 @@ export const listUploads: Operation<BucketCall> = async ({ request, store, bucke
   const max = parsePageSize('max-uploads', query.get('max-uploads'));
   const [prefix, delimiter] = [query.get('prefix') ?? '', query.get('delimiter') ?? ''];
   const keyMarker = query.get('key-marker') ?? '';
-  // Without a key, it means nothing.
+  // The upload id marker is ignored without a key marker.
   const idMarker = keyMarker ? (query.get('upload-id-marker') ?? '') : '';
   const page = await store.uploads(bucket.name, {
     prefix,

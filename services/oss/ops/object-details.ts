@@ -12,20 +12,20 @@ const DEFAULT_TYPE = 'binary/octet-stream';
 /** Some clients show objects like `photos/` as directories. */
 const DIRECTORY_TYPE = 'application/x-directory';
 
-/** Headers whose effect a client relies on. */
+/** Refused instead of ignored, because clients rely on their effect. */
 const UNSUPPORTED = [
   'x-amz-write-offset-bytes',
   'x-amz-server-side-encryption',
   'x-amz-server-side-encryption-customer-algorithm',
 ] as const;
 
-/** Those that give nobody but the owner a right. */
+/** Canned ACLs that grant rights only to the owner. */
 const PRIVATE = ['private', 'bucket-owner-read', 'bucket-owner-full-control'];
 
 const METADATA = 'x-amz-meta-';
 const METADATA_BYTES_MAX = 2048;
 
-/** What the headers of a request say of the object that it makes. */
+/** Reads a new object's headers, metadata, tags and lock from the request. */
 export function readDetails(call: ObjectCall, nowMs: number): ObjectDetails {
   const { request, bucket, key } = call;
   checkAcl(call);
@@ -39,7 +39,7 @@ export function readDetails(call: ObjectCall, nowMs: number): ObjectDetails {
   };
 }
 
-/** Objects have no access control lists of their own, so a client must not believe that it has published one. */
+/** Objects have no ACLs, so an ACL that would have an effect is refused: the client must not believe that it has published the object. */
 export function checkAcl({ request: { headers }, bucket, key, isPublic }: ObjectCall): void {
   // Forms call it `acl`.
   const acl = (headers['x-amz-acl'] ?? headers.acl ?? 'private') as string;
@@ -61,7 +61,7 @@ export function readHeaders({ headers, key }: Incoming): Record<string, string> 
   stored['content-type'] ??= key?.endsWith('/') ? DIRECTORY_TYPE : DEFAULT_TYPE;
   const encoding = stored['content-encoding'];
   if (encoding?.includes('aws-chunked')) {
-    // That is how the body was sent, and no property of the object.
+    // `aws-chunked` describes the transfer, not the object.
     const rest = encoding.split(',').filter((each) => each.trim() !== 'aws-chunked');
     if (rest.length > 0) stored['content-encoding'] = rest.join(',').trim();
     else delete stored['content-encoding'];
@@ -83,7 +83,7 @@ function refuseUnsupported(headers: Incoming['headers']): void {
   if (header !== undefined) throw new S3Error('NotImplemented', undefined, { Header: header });
 }
 
-/** Reads them as they were sent, because Node puts a space between values of the same name. */
+/** Reads `x-amz-meta-*` from the raw headers, because Node would add a space between repeated values. */
 export function readMetadata(raw: readonly string[]): Record<string, string> | undefined {
   let metadata: Record<string, string> | undefined;
   let size = 0;

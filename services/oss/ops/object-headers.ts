@@ -3,7 +3,7 @@ import type { Bucket, Checksum, ObjectVersion } from '../store-contract.ts';
 
 type Headers = Record<string, string | undefined>;
 
-/** Headers of answers that have an object, or tell of one. */
+/** Response headers that describe an object, for GET and HEAD. */
 export function objectHeaders(bucket: Bucket, { versionId, etag, modifiedAtMs, details }: ObjectVersion): Headers {
   const headers: Headers = {
     etag: `"${etag}"`,
@@ -27,6 +27,6 @@ export function objectHeaders(bucket: Bucket, { versionId, etag, modifiedAtMs, d
 export const checksumHeaders = (checksum: Checksum | undefined): Headers =>
   checksum ? { [checksumHeader(checksum.algorithm)]: checksum.value, 'x-amz-checksum-type': checksum.type } : {};
 
-/** Of a version that was written now. One that replaces the last has no id to tell. */
+/** The version id to report for a newly written object; none unless versioning is enabled. */
 export const newVersionId = (bucket: Bucket, { versionId }: ObjectVersion): string | undefined =>
   bucket.versioning === 'enabled' ? versionId : undefined;

@@ -2,12 +2,12 @@ import type { Readable } from 'node:stream';
 import type { S3Request } from '../http/request.ts';
 import type { Bucket, ObjectStore } from '../store-contract.ts';
 
-/** One call of the S3 protocol. Its caller is known, and may do the action that the table of calls (http/calls.ts) names for it. */
+/** The context of one S3 operation. The caller is already authenticated, and authorized for the action that http/calls.ts lists. */
 export interface ServiceCall {
   readonly request: S3Request;
   readonly store: ObjectStore;
   readonly region: string;
-  /** For whatever else the call does, such as reading the source of a copy. Throws AccessDenied. */
+  /** Authorizes a further action, such as reading the source of a copy. Throws AccessDenied. */
   allow(action: string, bucket: Bucket, key?: string): void;
   /** Whether everyone may read an object. */
   isPublic(bucket: Bucket, key: string): boolean;
@@ -26,11 +26,11 @@ export interface ObjectCall extends BucketCall {
 export interface Answer {
   /** @default 200 */
   readonly status?: number;
-  /** Those that are undefined are left out. */
+  /** Undefined values are omitted. */
   readonly headers?: Readonly<Record<string, string | undefined>>;
-  /** Text is XML unless the headers say otherwise. Of a stream, the headers must have the length. */
+  /** A string is XML unless the headers say otherwise. A stream needs a `content-length` header. */
   readonly body?: string | Buffer | Readable;
 }
 
-/** Answers a call. Each file of this folder has one, or the few that read and change the same thing. */
+/** Handles one S3 operation. Each file of this folder has one, or the few for one subresource. */
 export type Operation<C extends ServiceCall> = (call: C) => Promise<Answer>;

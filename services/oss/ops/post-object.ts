@@ -4,7 +4,7 @@ import { schemeOf } from '../http/scheme.ts';
 import type { Answer, ObjectCall, Operation } from './operation.ts';
 import { putObject } from './put-object.ts';
 
-/** Puts an object from a form. The form says how to answer, because people see the answer in their browser. */
+/** Stores an object from a browser form upload. The form chooses the status or redirect, because the user sees the response. */
 export const postObject: Operation<ObjectCall> = async (call) => {
   const { request, bucket, key } = call;
   const answer = await putObject(call);

@@ -24,7 +24,7 @@ export const putPart: Operation<ObjectCall> = async ({ request, store, bucket, k
   return { headers: { etag: `"${part.etag}"`, ...headers } };
 };
 
-/** A composite checksum is made of those that clients have sent. */
+/** A composite checksum is built from the clients' part checksums, so each part must come with one. */
 function checkAlgorithm({ checksumAlgorithm: actual }: Body, expected: ChecksumAlgorithm | undefined, isRequired: boolean): void {
   if (!expected || actual === expected || (!actual && !isRequired)) return;
   throw new S3Error(
@@ -33,7 +33,7 @@ function checkAlgorithm({ checksumAlgorithm: actual }: Body, expected: ChecksumA
   );
 }
 
-/** A body with another checksum than the one that the client sends. */
+/** Wraps a body to compute a second checksum, besides the one that the client sends. */
 class Hashed implements AsyncIterable<Buffer> {
   checksum: Checksum | undefined;
   readonly #body: Body;

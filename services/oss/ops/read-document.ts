@@ -17,7 +17,7 @@ export async function readText(body: Body, bytesMax = BYTES_MAX): Promise<string
   return Buffer.concat(pieces).toString('utf8');
 }
 
-/** The XML of a request. */
+/** Reads and parses an XML request body. */
 export async function readDocument(body: Body, bytesMax?: number): Promise<XmlElement> {
   return readXml(await readText(body, bytesMax));
 }

@@ -8,14 +8,15 @@ import { References } from './files.ts';
 
 type BucketRow = typeof buckets.$inferSelect;
 const UNIQUE_VIOLATION = '23505';
-/** So long other processes may not know that a bucket was changed. Whoever writes an object looks at the bucket itself. */
+/** TTL of the bucket cache: other processes may miss a change for this long. Object writes read the bucket's row instead. */
 const KNOWN_MS = 1_000;
 
+/** The table of buckets, with batched lookups and a short-lived cache. */
 export class Buckets {
   readonly #db: Database;
   readonly #lookUps: Gather<string, BucketRow | undefined>;
   readonly #known = new Map<string, { row: BucketRow; untilMs: number }>();
-  /** Counts the changes of this process. */
+  /** Counts this process's bucket changes, so that a lookup that overlaps one is not cached. */
   #changes = 0;
 
   constructor(db: Database) {
@@ -91,7 +92,7 @@ export class Buckets {
     this.#changed(name);
     const { id } = await this.row(name);
     await inTransaction(this.#db, async (tx) => {
-      // Writers of objects wait for this row, and then do not find it.
+      // Concurrent object writes wait for this row lock, and then find no bucket.
       await tx.select({ id: buckets.id }).from(buckets).where(eq(buckets.id, id)).for('update');
       const [version] = await tx.select({ key: versions.key }).from(versions).where(eq(versions.bucket, id)).limit(1);
       if (version) throw new S3Error('BucketNotEmpty', undefined, { BucketName: name });

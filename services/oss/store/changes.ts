@@ -5,7 +5,7 @@ import { type Outcome, type Replacement, replaceLatest } from './replace.ts';
 const AT_ONCE = 2;
 const MOST = 200;
 
-/** Writes that arrive at the same time share a transaction. */
+/** Group commit: concurrent object writes share a transaction. */
 export class Changes {
   readonly #db: Database;
   readonly #shard: number;
@@ -29,7 +29,7 @@ export class Changes {
     return outcome;
   }
 
-  /** Those of the same key come one after the other, in separate transactions. */
+  /** Writes to the same key run one after the other, in separate transactions. */
   async #inTurns(replacements: readonly Replacement[]): Promise<Outcome[]> {
     const outcomes = new Map<Replacement, Outcome>();
     for (let left = replacements; left.length > 0; ) {
@@ -47,5 +47,5 @@ export class Changes {
   }
 }
 
-/** Names of buckets have no slash. */
+/** Unambiguous, because bucket names have no slash. */
 const placeOf = ({ bucket, key }: Replacement): string => `${bucket}/${key}`;

@@ -6,7 +6,7 @@ import { PACK_BYTES_MAX, type Packs } from './packs.ts';
 import type { Reader } from './read.ts';
 import { VERSION_COLUMNS, type VersionRow } from './version-row.ts';
 
-/** A pack is written again when less than this part of it is in use. */
+/** A pack (a Pangu file shared by small objects) is compacted when less than this fraction of it is live. */
 const USED_MIN = 0.5;
 const AT_ONCE = 100;
 
@@ -17,8 +17,8 @@ interface CompactContext {
 }
 
 /**
- * Copies some objects out of a pack that is mostly empty. A pack without objects is deleted with all unused files. @returns what was copied; undefined if no pack
- * needs it
+ * Copies a batch of live objects out of the emptiest pack. A pack without references is later deleted like any unused file. @returns what was copied;
+ * undefined if no pack needs compaction
  */
 export async function compact(context: CompactContext): Promise<{ objects: number; bytes: number } | undefined> {
   const { db, packs, reader } = context;
@@ -39,7 +39,7 @@ export async function compact(context: CompactContext): Promise<{ objects: numbe
           update oss.versions set extents = ${JSON.stringify(extents)}::jsonb, pack = ${to[0]}
           where bucket = ${row.bucket} and key = ${row.key} and sequence = ${row.sequence} and pack = ${pack.id} returning sequence`,
       );
-      // It was removed meanwhile.
+      // The object was removed meanwhile.
       if (changed.length === 0) continue;
       references.add(row, -1);
       references.add({ extents }, 1);
@@ -52,7 +52,7 @@ export async function compact(context: CompactContext): Promise<{ objects: numbe
 /** @returns undefined if no pack needs compaction */
 export async function emptiestPack({ db, packs }: Pick<CompactContext, 'db' | 'packs'>): Promise<{ id: number } | undefined> {
   await packs.touch();
-  // A process that was killed has not stored the size of its pack. It may be as large as any.
+  // A killed process never recorded the size of its pack, so assume the maximum.
   await db.execute(sql`
     update oss.files set bytes = ${PACK_BYTES_MAX}
     where is_pack and bytes is null and reference_count > 0 and touched_at < now() - ${UNUSED_MS} * interval '1 millisecond'`);

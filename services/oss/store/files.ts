@@ -5,10 +5,10 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import type { Content } from '../store-contract.ts';
 import { files } from '../tables.ts';
 
-/** In directories of 4,096 files. */
+/** Pangu path of a data file, with 4,096 files per directory. */
 export const pathOfFile = (id: number): string => `/.oss/${Math.floor(id / 4_096)}/${id}`;
 
-/** A file without references is deleted when nobody has touched it for this long. Longer than a request needs from its last byte to its transaction. */
+/** An unreferenced file is deleted after this idle time. It exceeds the time between a request's last byte and its transaction. */
 export const UNUSED_MS = 3_600_000;
 
 export async function newFile(db: Queryable, isPack: boolean): Promise<number> {
@@ -20,7 +20,7 @@ export async function touchFile(db: Queryable, id: number): Promise<void> {
   await db.update(files).set({ touchedAt: sql`now()` }).where(eq(files.id, id));
 }
 
-/** By file: how many references and bytes are added or taken away. */
+/** Collects changes to the reference counts and live bytes of data files. */
 export class References {
   readonly #changes = new Map<number, { id: number; references: number; bytes: number }>();
 
@@ -33,12 +33,12 @@ export class References {
     }
   }
 
-  /** Needs the transaction that changes the rows with these references. */
+  /** Must run in the transaction that changes the referring rows. */
   async apply(tx: Queryable): Promise<void> {
     const changes = [...this.#changes.values()].filter(({ references, bytes }) => references !== 0 || bytes !== 0);
     if (changes.length === 0) return;
     const asked = sql`jsonb_to_recordset(${JSON.stringify(changes)}::jsonb) as asked (id bigint, "references" int, bytes bigint)`;
-    // In a fixed order, so that no two transactions wait for each other.
+    // Lock in id order, to avoid deadlocks.
     if (changes.length > 1)
       await tx.execute(sql`select from oss.files where id in (select id from ${asked}) order by id for no key update`);
     const found = await rows(
@@ -48,12 +48,12 @@ export class References {
         set reference_count = f.reference_count + asked."references", live_bytes = f.live_bytes + asked.bytes, touched_at = now()
         from ${asked} where f.id = asked.id returning f.id`,
     );
-    // Its bytes were stored too long ago.
+    // The file was garbage-collected, because its bytes were stored too long ago.
     if (found.length !== changes.length) throw new Error('a file with bytes of this object was deleted');
   }
 }
 
-/** Deletes files that nobody needs, a few at a time. @returns how many; 0 if there are none left */
+/** Deletes a batch of unreferenced files. @returns how many; 0 if there are none left */
 export function deleteUnused(db: Database, pangu: Pick<PanguClient, 'unlink'>, unusedMs = UNUSED_MS): Promise<number> {
   return inTransaction(db, async (tx) => {
     const unused = await rows<{ id: number }>(
@@ -62,7 +62,7 @@ export function deleteUnused(db: Database, pangu: Pick<PanguClient, 'unlink'>, u
         select id from oss.files where reference_count = 0 and touched_at < now() - ${unusedMs} * interval '1 millisecond'
         order by touched_at limit 100 for update skip locked`,
     );
-    // A row goes only after its file, so that no file is forgotten.
+    // Delete the files before their rows, so that no file is leaked.
     await Promise.all(
       unused.map(({ id }) =>
         pangu.unlink(pathOfFile(id), { skipTrash: true }).catch((error) => {

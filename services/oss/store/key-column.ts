@@ -1,6 +1,6 @@
 import { customType } from 'drizzle-orm/pg-core';
 
-/** A key as bytes, because text in Postgres has neither NUL nor the order of bytes. */
+/** Column type for keys. It is bytea, because Postgres text allows no NUL and does not sort by bytes. */
 export const keyBytes = customType<{ data: string; driverData: Buffer }>({
   dataType: () => 'bytea',
   toDriver: (key) => Buffer.from(key, 'utf8'),

@@ -4,7 +4,7 @@ import { afterKey, afterPrefix, commonPrefixOf } from '../core/key-order.ts';
 import type { ListOptions, ObjectPage, ObjectVersion, Upload, UploadPage, VersionPage } from '../store-contract.ts';
 import { parseVersionId, toVersion, VERSION_COLUMNS, type VersionRow } from './version-row.ts';
 
-/** The keys of a list, as bytes. Without `end`, it goes to the last key. */
+/** The key range of a listing, as bytes. Without `end`, it is unbounded. */
 interface Range {
   readonly start: Uint8Array;
   readonly end?: Uint8Array | undefined;
@@ -55,8 +55,8 @@ async function latestIn(db: Queryable, bucket: number, range: Range, max: number
 }
 
 /**
- * Goes from key to key and, at the first one below a common prefix, to the end of that prefix. So the cost depends on the length of the page and not on the
- * number of keys below the prefixes.
+ * Lists with a delimiter by a skip scan: at the first key below a common prefix, it jumps to the end of that prefix. So the cost depends on the page
+ * size and not on the number of keys below the prefixes.
  */
 async function groupedIn(
   db: Queryable,
@@ -88,7 +88,7 @@ async function groupedIn(
   });
 }
 
-/** `afterVersion`: of the key `after`, only older versions follow. Without it, the key is left out. */
+/** With `afterVersion`, the listing starts with the older versions of the key `after`. Without it, that key is skipped. */
 export async function listVersions(
   db: Queryable,
   bucket: number,
@@ -124,11 +124,11 @@ async function sequenceOf(db: Queryable, bucket: number, key: string, versionId:
     db,
     sql`select sequence from oss.versions where bucket = ${bucket} and key = ${bytesOf(key)} and is_null limit 1`,
   );
-  // Whoever removed it since then may also want the others.
+  // If the marker's version was deleted since, list all versions of the key: the client may be deleting them all.
   return row?.sequence ?? Number.MAX_SAFE_INTEGER;
 }
 
-/** `afterId`: of the key `after`, only later uploads follow; all if that one is over. Without it, the key is left out. */
+/** With `afterId`, the listing starts with the later uploads of the key `after` (all, if that upload has ended). Without it, that key is skipped. */
 export async function listUploads(
   db: Queryable,
   bucket: { id: number; name: string },
@@ -157,7 +157,7 @@ export async function listUploads(
   };
 }
 
-/** Reads entries and puts those below a common prefix together. @returns `last`: what the page ends with, if there is more */
+/** Reads entries and rolls them up into common prefixes. @returns `last`: the page's last entry or prefix, if there are more */
 async function grouped<Entry extends Pick<ObjectVersion | Upload, 'key'>>(
   options: ListOptions,
   read: (range: Range, max: number) => Promise<Entry[]>,
