@@ -1,6 +1,4 @@
-/**
- * What other services use of Zhongkui: the identity of a process, the guard that checks callers, and functions to issue and delegate tokens.
- */
+/** Zhongkui's API for other services: the identity of a process, the guard that checks callers, and token issuing and delegation. */
 import { createHash } from 'node:crypto';
 import { type Clock, systemClock } from '../base/clock.ts';
 import type { Logger } from '../base/log.ts';
@@ -70,7 +68,7 @@ export function issue(issuer: Issuer, options: IssueOptions, clock: Pick<Clock, 
   return issueAt(issuer, options, clock.nowMs());
 }
 
-/** Computes a token id from these parts (SHA-256). So a token can be revoked by everyone who knows the parts, without having seen the token. */
+/** Derives a token id from these parts (SHA-256), so that anyone who knows them can revoke the token without having seen it. */
 export function tokenIdOf(...parts: readonly string[]): string {
   return createHash('sha256').update(JSON.stringify(parts)).digest('base64url');
 }

@@ -94,7 +94,7 @@ export interface Grant {
   readonly revocableBy: readonly string[];
 }
 
-/** Maximum difference between the clocks of machines. Tokens are accepted from this long before their start until this long after their end. */
+/** Maximum clock skew between hosts. Tokens are accepted from this long before their start until this long after their end. */
 export const CLOCK_SKEW_MS_MAX = 60_000;
 /** A revocation takes effect everywhere within this time. A server that has had no update from Nuwa for this long rejects all callers, new and known. */
 export const REVOCATION_FRESH_MS = 30_000;
@@ -126,6 +126,6 @@ export interface SecurityConfig {
   identityFile: string;
   /** Public keys of the issuers and, if the cluster has a certificate authority, its certificates. */
   trustFile: string;
-  /** Certificate and key of this machine. If set, Kuafu uses only TLS, as a server and as a client. */
+  /** Certificate and key of this host. If set, Kuafu uses only TLS, as a server and as a client. */
   tls?: { certificateFile: string; keyFile: string };
 }

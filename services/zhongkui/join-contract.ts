@@ -3,9 +3,9 @@ import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { ZhongkuiError } from './contract.ts';
 
 /**
- * How a machine gets its certificate. Both methods can be called without authentication, because the caller may not have a certificate yet. Instead, each
- * request contains a proof, and each answer is signed by a root certificate that the caller knew before. So neither method relies on the security of the
- * connection.
+ * How a host gets its certificate. Both methods can be called without authentication, because the caller may not have a certificate yet. Instead,
+ * each request contains a proof, and each answer is signed by a root certificate that the caller already knows. So neither method relies on the
+ * security of the connection.
  */
 
 /** A request for a certificate with a P-256 key and sixteen addresses has less than 1 KiB. */
@@ -19,7 +19,7 @@ const text = (max: number) => z.string().max(max);
 export const certificateAnswerSchema = z.object({
   /** PEM. */
   certificate: text(CERTIFICATE_BYTES_MAX),
-  /** PEM of each root certificate that the machine should trust from now on. */
+  /** PEM of each root certificate that the host should trust from now on. */
   roots: z.array(text(CERTIFICATE_BYTES_MAX)).max(8),
   /** Signature over the request, the certificate and the roots, by the root that issued the certificate. */
   signature: bytes(256),
@@ -33,7 +33,7 @@ export const joinService = defineService('zhongkui-join', {
     join: idempotentMethod({
       request: z.object({
         token: text(64),
-        /** PKCS#10, DER: the machine's name, addresses and public key, signed with its key. */
+        /** PKCS#10, DER: the host's name, addresses and public key, signed with its key. */
         csr: bytes(CSR_BYTES_MAX),
         /** Ed25519 signature over cluster, token and request, made with the token's secret. */
         proof: bytes(64),

@@ -14,7 +14,7 @@ import { fileStore, type IssuedStore } from './store.ts';
 /**
  * A directory with all keys of a cluster:
  *
- *   issuer.pem      the issuer's private key. Whoever has it can grant any permission, so it must exist on one machine only
+ *   issuer.pem      the issuer's private key. Whoever has it can grant any permission, so it must exist on one host only
  *   trust.json      its public key, for all servers
  *   issued/         records of the issued tokens
  *   admin.pem       user/admin        users/alice.pem   user/alice      services/pangu-master.pem   service/pangu-master
@@ -68,7 +68,7 @@ export async function openIssuer(keys: KeyDirectory): Promise<Issuer> {
     if (!hasCode(error, 'NoSuchKey')) throw error;
     throw new ZhongkuiError(
       'NoSuchKey',
-      `${keys.issuerFile} does not exist: permissions can only be granted on the machine that has the issuer's key`,
+      `${keys.issuerFile} does not exist: permissions can only be granted on the host that has the issuer's key`,
     );
   });
   const { cluster, keys: trusted } = await readTrustFile(keys.trustFile);

@@ -38,8 +38,8 @@ const bucketOf = (link: string, capability: number): string => `${link} ${capabi
 const BUCKETS_MAX = 16_384;
 
 /**
- * Counts the calls of all callers of a guard, by link and capability. For each link with limits, a call needs one capability with room. It is counted in
- * all links or, if it is refused, in none.
+ * Rate-limits all callers of a guard, by link and capability. For each link with limits, a call needs one capability that is within its limits. The
+ * call is charged to all links or, if it is refused, to none.
  */
 export class Limiter {
   readonly #clock: Pick<Clock, 'monotonicMs'>;

@@ -16,5 +16,5 @@ export const ZHONGKUI_METRICS = {
     'Time since the list of revocations was last known to be complete',
   ),
   tokenSeconds: gauge('feitian_zhongkui_token_remaining_seconds', "Remaining lifetime of this process's token"),
-  certificateSeconds: gauge('feitian_zhongkui_certificate_remaining_seconds', "Remaining lifetime of this machine's certificate"),
+  certificateSeconds: gauge('feitian_zhongkui_certificate_remaining_seconds', "Remaining lifetime of this host's certificate"),
 } as const satisfies MetricSpecs;

@@ -9,7 +9,7 @@ const nothing = () => [];
 
 function metrics() {
   const made = createMetrics(ZHONGKUI_METRICS);
-  // Without a value, a gauge would report 0, which would look like an expired certificate on machines that have none.
+  // Without a value, a gauge would report 0, which would look like an expired certificate on hosts that have none.
   for (const gauge of [made.tokenSeconds, made.certificateSeconds]) tellWhenAsked(gauge, nothing);
   return made;
 }
@@ -28,7 +28,7 @@ export function countingAudit(audit: Audit): Audit {
       audit.turnedAway(error);
     },
     refused(caller, method, operation, resource, reason) {
-      // Only existing services get here, because calls to others are rejected before authentication. So the number of labels is limited.
+      // Label cardinality is bounded: calls to unknown services are rejected before authentication and never get here.
       const code = caller.key === '' || caller.ended() !== undefined ? 'Unauthenticated' : 'PermissionDenied';
       refusals.inc({ service: method.slice(0, method.lastIndexOf('.')), code });
       audit.refused(caller, method, operation, resource, reason);

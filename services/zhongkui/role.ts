@@ -13,8 +13,8 @@ export type ZhongkuiSettings = SettingsOf<typeof settings>;
 
 export const zhongkuiRole = {
   name: 'zhongkui',
-  about: 'certificate authority, for clusters with TLS between machines; renews tokens',
-  // Machines find it through Nuwa to renew their certificates. But it starts without Nuwa, because the Nuwa servers get their own certificates from it.
+  about: 'certificate authority, for clusters with TLS between hosts; renews tokens',
+  // Hosts find it through Nuwa to renew their certificates. But it starts without Nuwa, because the Nuwa servers get their own certificates from it.
   needs: { nuwa: true },
   stops: 'storage',
   guards: 'zhongkui',

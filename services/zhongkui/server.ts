@@ -26,7 +26,7 @@ export interface ZhongkuiPorts {
   log?: Logger;
 }
 
-/** Starts the role `zhongkui`: the cluster's certificate authority. It runs only once, on the machine that has its files. */
+/** Starts the role `zhongkui`: the cluster's certificate authority. There is a single instance, on the host that has its files. */
 export async function start(
   config: RoleConfig,
   { clock = systemClock, log = createLogger({ role: 'zhongkui' }) }: ZhongkuiPorts = {},
@@ -53,11 +53,10 @@ export async function start(
     guard: config.guard ?? 'none',
     cluster: config.cluster,
     log,
-    // Machines that are joining have no certificate yet. They can only call open methods.
+    // Hosts that are joining have no certificate yet. They can only call open methods.
     strangers: true,
   });
-  // Joining machines do not know Nuwa yet, so they are given this address. Machines that renew their certificate find it in Nuwa, so it can be registered
-  // later.
+  // Joining hosts do not know Nuwa yet, so they are given this address. Only renewals look it up in Nuwa, so registration can wait.
   const registering = config.nuwa.length === 0 ? undefined : register(config, server.address, clock, log, closing.signal);
   log.info({ address: server.address, roots: (await authority.trusted()).length }, 'zhongkui.started');
 

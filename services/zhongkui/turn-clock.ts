@@ -1,8 +1,8 @@
 import type { Clock } from '../base/clock.ts';
 
 /**
- * A clock that is read at most once per callback of the event loop. A busy server checks dozens of calls from one read of a socket, each of which needs the
- * time twice, and reading the system clock would take as long as the rest of the check.
+ * A clock that is read at most once per event loop callback. A busy server checks dozens of calls from one socket read, each needs the time twice,
+ * and reading the system clock would take as long as the rest of the check.
  */
 export function turnClock(clock: Clock): Pick<Clock, 'nowMs' | 'monotonicMs'> {
   let standsAtMs: number | undefined;

@@ -8,16 +8,16 @@ import { newPrivateKeyPem, spkiOf } from './encodings.ts';
 import { type MachineCertificate, readMachineCertificate } from './machine-certificate.ts';
 
 /**
- * Keeps a machine's certificate and key in two files, and replaces both consistently.
+ * Keeps a host's certificate and key in two files, and replaces both consistently.
  *
  * The certificate file contains the certificate followed by the trusted roots, so these always change together. Next to the key file there may be
- * `<keyFile>.next`, with the key for the next certificate. Readers use whichever of the two keys matches the certificate. So the only step that changes the
- * machine's certificate is the replacement of the certificate file:
+ * `<keyFile>.next`, with the key for the next certificate. Readers use whichever of the two keys matches the certificate. So the only step that
+ * changes the host's certificate is the replacement of the certificate file:
  *
  *   1. create `.next`, unless it exists     2. request a certificate for it     3. replace the certificate file     4. rename `.next` to the key file
  *
- * After a crash at any step, the files still contain a matching pair, and the renewal can continue with the next key. All processes of a machine share the
- * files without a lock: if several renew at the same time, they use the same next key, and each of their certificates is valid.
+ * After a crash at any step, the files still contain a matching pair, and the renewal can continue with the next key. All processes of a host share
+ * the files without a lock: if several renew at the same time, they use the same next key, and each of their certificates is valid.
  */
 export interface MachineFiles {
   readonly certificateFile: string;
@@ -54,7 +54,7 @@ export async function makePlace({ keyFile }: MachineFiles): Promise<() => Promis
   return async () => {
     if (first === undefined) return;
     for (let at = place; at.length >= first.length; at = dirname(at)) {
-      // The directory is not empty, so somebody else uses it.
+      // Stop at a directory that is not empty, because it is in use.
       if (
         !(await rmdir(at).then(
           () => true,
@@ -66,7 +66,7 @@ export async function makePlace({ keyFile }: MachineFiles): Promise<() => Promis
   };
 }
 
-/** The key for the next certificate. Created if there is none, so that all processes use the same one. `current`: the result of `loadMachine`. */
+/** The key for the next certificate, created if missing, so that all processes use the same one. `current` is the loaded certificate. */
 export async function nextKey(files: MachineFiles, current?: MachineCertificate): Promise<string> {
   await mkdir(dirname(files.keyFile), { recursive: true, mode: 0o700 });
   for (;;) {

@@ -3,8 +3,8 @@ import type { CertificateAnswer, JoinRequest, RenewRequest } from '../join-contr
 import { generatePrivateKey } from '../keys/generate-key.ts';
 
 /**
- * The texts that are signed to get a certificate. Each starts with its purpose and contains the length of each part, so that a signature can't be reused for
- * another purpose.
+ * The messages that are signed to get a certificate. Each starts with its purpose and length-prefixes every part (domain separation), so that a
+ * signature can't be reused for another purpose.
  */
 function textOf(purpose: string, ...parts: (string | Uint8Array)[]): Buffer {
   return Buffer.concat(

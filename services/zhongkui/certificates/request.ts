@@ -51,7 +51,7 @@ export async function readRequest(der: Uint8Array, cluster: string): Promise<Rea
   return read as ReadRequest;
 }
 
-/** @returns a text if there is a problem. */
+/** @returns the parsed request, or a description of its problem */
 async function parse(der: Uint8Array): Promise<ReadRequest | string> {
   // Reject extra bytes at the end and lengths in a longer form than necessary, so that each request has only one encoding.
   if (!isDer(der)) return 'it is not valid DER';
@@ -74,7 +74,7 @@ async function parse(der: Uint8Array): Promise<ReadRequest | string> {
     addresses.push(address);
   }
   const [machine, ...more] = request.subjectName.getField('CN');
-  if (machine === undefined || more.length > 0 || request.subject !== `CN=${machine}`) return 'its subject must be CN=<machine>';
+  if (machine === undefined || more.length > 0 || request.subject !== `CN=${machine}`) return 'its subject must be CN=<host>';
   return { machine, names: items.flatMap(({ type, value }) => (type === 'dns' ? [value] : [])), addresses, key: fingerprintOf(spki), spki };
 }
 
@@ -90,7 +90,7 @@ function isExact(der: Uint8Array, signature: Buffer): boolean {
   return contentOf(der) !== undefined && end.equals(der.subarray(-end.length)) && isSignature(signature);
 }
 
-/** The contents of a single SEQUENCE without further bytes, if its length is in the shortest form. */
+/** The contents of a DER SEQUENCE. Undefined if there are trailing bytes, or if its length is not in the shortest form. */
 function contentOf(der: Uint8Array): Uint8Array | undefined {
   const lengthBytes = der[1]! < 0x80 ? 0 : der[1]! - 0x80;
   if (der[0] !== 0x30 || lengthBytes > 2) return undefined;
@@ -100,7 +100,7 @@ function contentOf(der: Uint8Array): Uint8Array | undefined {
   return length === content.length && lengthBytes === shortest ? content : undefined;
 }
 
-/** Two positive integers (RFC 3279, section 2.2.3) of at most 33 bytes. */
+/** Whether this is an ECDSA signature in DER: two positive integers (RFC 3279, section 2.2.3) of at most 33 bytes. */
 function isSignature(der: Uint8Array): boolean {
   let rest = contentOf(der);
   for (let integers = 0; rest !== undefined && integers < 2; integers++) {

@@ -1,10 +1,11 @@
 /**
- * Rules for issuing certificates to machines. They are pure functions over the authority's records. Each returns the reason for a refusal, or undefined.
+ * Rules for issuing certificates to hosts (called `machine` in records and requests). They are pure functions over the authority's records. Each
+ * returns the reason for a refusal, or undefined.
  *
- *   - A token admits one key. The same key may repeat its request while the token is valid, because the answer may have been lost. Other keys may not.
- *   - A token for a named machine is valid only for that machine, known or new. A token without a name is only valid for machines that are not known yet.
- *   - An address belongs to the machine that has a valid certificate for it, unless the token lists the address. All machines may have loopback addresses.
- *   - A renewal may not ask for more than the present certificate contains.
+ *   - A token admits one key. The same key may repeat its request while the token is valid, because the answer may have been lost.
+ *   - A token for a named host is valid only for that host, known or new. A token without a name is valid only for unknown hosts.
+ *   - An address belongs to the host that has a valid certificate for it, unless the token lists it. Any host may have loopback addresses.
+ *   - A renewal may not ask for more than the current certificate contains.
  */
 import { addressProblem, isLabel, isLoopback, machineNameOf } from './machine-names.ts';
 
@@ -14,7 +15,7 @@ export interface TokenRecord {
   /** The token's public key, base64url. */
   readonly key: string;
   readonly machine?: string | undefined;
-  /** Addresses that the machine may have. Absent: all that no other machine has. */
+  /** Addresses that the host may have. If absent, any that no other host has. */
   readonly addresses?: readonly string[] | undefined;
   readonly createdAtMs: number;
   readonly expiresAtMs: number;
@@ -28,21 +29,21 @@ export interface TokenUse {
   readonly atMs: number;
 }
 
-/** The authority's record of a machine and its latest certificate. */
+/** The authority's record of a host and its latest certificate. */
 export interface MachineRecord {
   readonly machine: string;
   readonly addresses: readonly string[];
-  /** Id of the token with which the machine joined. */
+  /** Id of the token with which the host joined. */
   readonly token: string;
   readonly serial: string;
   readonly notAfterMs: number;
-  /** If set, the machine gets no more certificates, for this reason. */
+  /** If set, the host gets no more certificates, for this reason. */
   readonly barred?: string | undefined;
 }
 
 /** The contents of a certificate request. */
 export interface Requested {
-  /** The subject's common name. */
+  /** The host's name, from the subject's common name. */
   readonly machine: string;
   readonly names: readonly string[];
   /** IP addresses in canonical form. */
@@ -56,7 +57,7 @@ export const ADDRESSES_MAX = 16;
 /** Checks a request, independent of who sent it. */
 export function requestProblem(requested: Requested, cluster: string): string | undefined {
   const { machine, names, addresses } = requested;
-  if (!isLabel(machine)) return 'the subject must be CN=<machine>, in lower-case letters, digits and dashes';
+  if (!isLabel(machine)) return 'the subject must be CN=<host>, in lower-case letters, digits and dashes';
   const own = machineNameOf(machine, cluster);
   if (names.length !== 1 || names[0] !== own) return `its only name must be ${own}`;
   if (addresses.length > ADDRESSES_MAX) return `it has more than ${ADDRESSES_MAX} addresses`;
@@ -76,7 +77,7 @@ export function tokenProblem(token: TokenRecord, use: TokenUse | undefined, requ
   return undefined;
 }
 
-/** Checks whether a token is valid for this machine and its addresses. */
+/** Checks whether a token is valid for this host name and its addresses. */
 export function placeProblem(
   token: TokenRecord,
   requested: Requested,
@@ -89,7 +90,7 @@ export function placeProblem(
     if (known.machine === machine) {
       if (known.barred !== undefined && token.machine !== machine) return `${machine} is barred: ${known.barred}`;
       if (token.machine === undefined && known.token !== token.id)
-        return `there is already a machine ${machine}, and the token was not created for it`;
+        return `there is already a host ${machine}, and the token was not created for it`;
     } else if (token.addresses === undefined && nowMs < known.notAfterMs) {
       const taken = known.addresses.find((address) => addresses.includes(address) && !isLoopback(address));
       if (taken !== undefined) return `${taken} belongs to ${known.machine}`;

@@ -1,12 +1,12 @@
 /**
  * Rotates the authority's key without an interruption.
  *
- * A *root* is a key of the authority with its self-signed certificate. The rotation must prevent three situations: a machine sees a certificate of a root
- * that it does not know; a valid certificate was issued by a root that is no longer trusted; two roots sign alternately. Machines receive the list of roots
- * with each new certificate. So every machine with a valid certificate knows all roots that were announced at least one certificate lifetime ago. This gives
- * three states, each at least a certificate lifetime long. They all follow from one number per root, the time from which it signs:
+ * A *root* is a key of the authority with its self-signed certificate. The rotation must prevent three situations: a host sees a certificate of a
+ * root that it does not know; a valid certificate was issued by a root that is no longer trusted; two roots sign alternately. Hosts receive the list
+ * of roots with each new certificate. So every host with a valid certificate knows all roots that were announced at least one certificate lifetime
+ * ago. This gives three states, each at least a certificate lifetime long. They all follow from one number per root, the time from which it signs:
  *
- *   announced   trusted by every machine that renews its certificate; does not sign yet
+ *   announced   trusted by every host that renews its certificate; does not sign yet
  *   signing     the latest root whose signing time has come
  *   superseded  a later root signs; this one is trusted until its last certificate has expired, and its private key is deleted
  */
@@ -18,11 +18,11 @@ export interface RootTimes {
 }
 
 /**
- * Lifetime of a machine's certificate. It limits the use of a stolen certificate. Renewal starts after two thirds, so the authority may be down for a third
+ * Lifetime of a host's certificate, which limits the use of a stolen one. Renewal starts after two thirds, so the authority may be down for a third
  * of it.
  */
 export const CERTIFICATE_LIFE_MS = 24 * 3_600_000;
-/** Certificates are valid from this long before they are issued, so that machines whose clocks are slow accept them at once. */
+/** Certificates are backdated by this much, so that hosts with slow clocks accept them at once. */
 export const CERTIFICATE_BACKDATE_MS = 5 * 60_000;
 /** Time between announcing a root and its first signature: a certificate's lifetime, plus an hour for clock differences and slow answers. */
 export const ANNOUNCED_MS = CERTIFICATE_LIFE_MS + 3_600_000;
@@ -42,7 +42,7 @@ export function signingRoot<R extends RootTimes>(roots: readonly R[], nowMs: num
   return signing && nowMs < signing.notAfterMs - CERTIFICATE_LIFE_MS ? signing : undefined;
 }
 
-/** The roots that machines must trust: announced ones, the signing one, and superseded ones that may still have valid certificates. */
+/** The roots that hosts must trust: announced ones, the signing one, and superseded ones that may still have valid certificates. */
 export function trustedRoots<R extends RootTimes>(roots: readonly R[], nowMs: number): R[] {
   const ordered = inOrder(roots);
   return ordered.filter((root, i) => {
@@ -57,7 +57,7 @@ export function needsKey<R extends RootTimes>(roots: readonly R[], root: R, nowM
   return root === signing || root.signsFromMs > nowMs;
 }
 
-/** Why no root can be announced now; undefined if it can. Only one rotation runs at a time, so that machines never need to trust more than three roots. */
+/** Why no root can be announced now, if so. Only one rotation runs at a time, so that hosts never need to trust more than three roots. */
 export function rotationProblem(roots: readonly RootTimes[], nowMs: number): string | undefined {
   if (roots.some((root) => root.signsFromMs > nowMs)) return 'another root is announced and does not sign yet';
   if (trustedRoots(roots, nowMs).length > 1) return 'the previous root still has valid certificates';

@@ -7,7 +7,7 @@ import { covers, cut, resourceProblem } from './resource.ts';
  * checked for each operation and resource. A child may combine operations from several capabilities of its parent.
  */
 
-/** Maximum per token. Each call checks them all the first time it names a resource. */
+/** Maximum number of capabilities per token. All are scanned the first time that a caller names a resource. */
 export const CAPABILITIES_MAX = 64;
 
 /** The first capability that allows this operation. `resource` must be canonical. */

@@ -1,10 +1,11 @@
 /**
  * Decides when to renew a certificate.
  *
- * Renewal starts at two thirds of the certificate's lifetime. This is early enough that the authority may be down for hours, and late enough that it does not
- * get too many requests. The machines of a cluster may all have started in the same minute, so each renews up to a twentieth of the lifetime earlier, chosen
- * at random. This spreads the requests over more than an hour. After a failure, the delay is a share of the remaining time, so attempts become more frequent
- * towards the end. There are always some attempts left, and when the authority comes back, the machines do not all contact it in the same second.
+ * Renewal starts at two thirds of the certificate's lifetime. This is early enough that the authority may be down for hours, and late enough that it
+ * does not get too many requests. The hosts of a cluster may all have started in the same minute, so each renews up to a twentieth of the lifetime
+ * earlier, chosen at random. This jitter spreads the requests over more than an hour. After a failure, the delay is a fraction of the remaining time,
+ * so attempts become more frequent towards the end. There are always some attempts left, and when the authority comes back, the hosts do not all
+ * contact it in the same second.
  *
  * Invariants, for a lifetime L and any jitter in [0, 1):
  *   1. the first attempt is due in (L × (2/3 − 1/20), L × 2/3] after the start;
@@ -16,19 +17,19 @@ export interface Life {
   readonly notAfterMs: number;
 }
 
-/** `late`: half of the time between the due time and the end has passed, so a person should look at it. */
+/** `late`: half of the time between the due time and the expiry has passed, so an operator should investigate. */
 export const URGENCIES = ['fresh', 'due', 'late', 'expired'] as const;
 export type Urgency = (typeof URGENCIES)[number];
 
 export interface RenewalPlan {
   readonly urgency: Urgency;
-  /** Time until the next attempt; 0 for now. */
+  /** Time until the next attempt; 0 means immediately. */
   readonly waitMs: number;
 }
 
 const DUE_SHARE = 2 / 3;
 const JITTER_SHARE = 1 / 20;
-/** Share of the remaining time. It allows about seven attempts until the remaining time has halved. */
+/** Retry delay as a fraction of the remaining time. It allows about seven attempts until the remaining time has halved. */
 const PAUSE_SHARE = 1 / 10;
 /**
  * Limits for the delay after a failure. The minimum prevents too many requests near the end; the maximum ensures that a recovered authority is noticed soon.

@@ -3,7 +3,7 @@ import { narrow } from './capability.ts';
 import type { Link } from './link.ts';
 import { isDelegatedName } from './names.ts';
 
-/** A link with the facts that come from its encoding in the token. */
+/** A link with the fields that are derived from its encoding in the token. */
 export interface ChainLink extends Link {
   /** Fingerprint of the key that signed it, as its header claims. */
   readonly signer: string;
@@ -51,8 +51,8 @@ function checkDelegation(parent: ChainLink, child: ChainLink): void {
 }
 
 /**
- * The clocks of machines may differ by up to CLOCK_SKEW_MS_MAX. So tokens are accepted from this long before their start until this long after their end. A
- * new token is then valid everywhere at once, and an expired one is invalid everywhere a minute later.
+ * When a token stops being accepted. Clocks may differ by up to CLOCK_SKEW_MS_MAX, so tokens get that much leeway at both ends: a new token is valid
+ * everywhere at once, and an expired one is invalid everywhere a minute later.
  */
 export const countsUntilMs = (expiresAtMs: number): number => expiresAtMs + CLOCK_SKEW_MS_MAX;
 

@@ -2,13 +2,13 @@ import { CERTIFICATE_LIFE_MS } from './authority-rotation.ts';
 import { isLabel } from './machine-names.ts';
 
 /**
- * A *join token* lets one new machine join the cluster, once. Its text is:
+ * A *join token* lets one new host join the cluster, once. Its text is:
  *
  *     feitian-join.<cluster>.<id>.<secret>.<root>[.<root>]
  *
- * `id` is public and identifies the token. `secret` is the seed of an Ed25519 key pair. The machine signs with it and never sends it, and the authority
- * stores only the public key, so neither the network traffic nor the authority's files reveal it. Each `root` is the SHA-256 of a root certificate that may
- * sign while the token is valid. The new machine accepts an answer if one of these roots has signed it, so it need not trust the network.
+ * `id` is public and identifies the token. `secret` is the seed of an Ed25519 key pair. The host signs with it and never sends it, and the authority
+ * stores only the public key, so neither the network traffic nor the authority's files reveal it. Each `root` is the SHA-256 of a root certificate
+ * that may sign while the token is valid. The new host accepts an answer if one of these roots has signed it, so it need not trust the network.
  */
 export interface JoinToken {
   readonly cluster: string;

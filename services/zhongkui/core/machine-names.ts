@@ -1,6 +1,6 @@
 /**
- * A machine has one name, `<machine>.<cluster>`. Both parts are single labels of lower-case letters, digits and dashes, without a dash at the start or end.
- * Certificates contain no other kind of name. This excludes wildcards, names of other clusters, and names in other scripts that look alike.
+ * A host has one name, `<host>.<cluster>`. Both parts are single DNS labels of lowercase letters, digits and dashes, without a dash at the start or
+ * end. Certificates contain no other kind of name. This excludes wildcards, names of other clusters, and look-alike names in other scripts.
  */
 const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
 
@@ -12,27 +12,28 @@ export function machineNameOf(machine: string, cluster: string): string {
   return `${machine}.${cluster}`;
 }
 
-/** The machine in a full name; undefined if it is not a machine of this cluster. */
+/** The host label of a full name; undefined if it is not a host of this cluster. */
 export function machineIn(name: string, cluster: string): string | undefined {
   const machine = name.endsWith(`.${cluster}`) ? name.slice(0, -cluster.length - 1) : '';
   return isLabel(machine) ? machine : undefined;
 }
 
-/** The name to look for in a certificate. A machine may be called by its short name, without the cluster. */
+/** The name to expect in a peer's certificate. A host may be addressed by its short name, without the cluster. */
 export function certifiedNameOf(host: string, cluster: string): string {
   return isLabel(host) && !/^\d+$/.test(host) ? machineNameOf(host, cluster) : host;
 }
 
-/** Loopback addresses exist on every machine, so they do not identify one. The address must be in canonical form, as `node:net` writes it. */
+/** Loopback addresses exist on every host, so they do not identify one. The address must be in canonical form, as `node:net` writes it. */
 export function isLoopback(address: string): boolean {
   return address === '::1' || /^127\.\d+\.\d+\.\d+$/.test(address);
 }
 
 /**
- * Why no machine can have this address, if so: it is unspecified or multicast, or an IPv4 address in IPv6 notation, which would give one address two names.
+ * Why no host can have this address, if so: it is unspecified or multicast, or an IPv4 address in IPv6 notation, which would give one address two
+ * names.
  */
 export function addressProblem(address: string): string | undefined {
-  if (address === '0.0.0.0' || address === '::') return 'is not the address of a machine';
+  if (address === '0.0.0.0' || address === '::') return 'is not the address of a host';
   if (address === '255.255.255.255' || /^ff/i.test(address)) return 'is a broadcast or multicast address';
   const first = /^(\d+)\./.exec(address)?.[1];
   if (first !== undefined && Number(first) >= 224) return 'is a multicast address';

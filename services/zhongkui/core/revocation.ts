@@ -49,8 +49,8 @@ export function applyRevocations(revocableBy: readonly string[], revocations: Re
   return first;
 }
 
-/** Until when a list is fresh that was complete at `confirmedAtMs`. Both times are of the monotonic clock. */
+/** Until when a revocation list counts as fresh if it was complete at `confirmedAtMs`. Both times are on the monotonic clock. */
 export const freshUntilMs = (confirmedAtMs: number): number => confirmedAtMs + REVOCATION_FRESH_MS;
 
-/** Whether all affected tokens have expired, whichever machine's clock is used. */
+/** Whether all affected tokens have expired by the clock of every host. */
 export const hasEnded = ({ expiresAtMs }: Revocation, nowMs: number): boolean => expiresAtMs + 2 * CLOCK_SKEW_MS_MAX < nowMs;

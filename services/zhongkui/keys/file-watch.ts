@@ -2,16 +2,16 @@ import { type FSWatcher, watch } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 
-/** Interval for checking the file, because change events can be lost, and some file systems do not send any. */
+/** Interval for polling the file, because change events can be lost, and some file systems do not send any. */
 const LOOK_MS = 5_000;
-/** A file that seems unchanged is read only at every so many checks, in case that the last reading has failed. */
+/** Reread a file that seems unchanged every this many polls, in case the last read failed. */
 const READ_EVERY = 12;
-/** Wait time after a change event, because one change usually causes several events. */
+/** Debounce time for change events, because one change usually causes several. */
 const SETTLE_MS = 20;
 
 /**
- * Calls `look` soon after a file may have changed. It watches the directory, because a file that is renamed into place is a new file.
- * It does not keep the process running. @returns a function that stops it.
+ * Calls `onChange` soon after a file may have changed. Watches the directory, because an atomic rename replaces the file's inode. Does not keep the
+ * process alive. @returns a function that stops watching
  */
 export function watchFile(path: string, look: () => void): () => void {
   let settling: NodeJS.Timeout | undefined;

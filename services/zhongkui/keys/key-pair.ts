@@ -15,7 +15,7 @@ export interface KeyPair extends PublicKey {
   readonly privateKey: KeyObject;
 }
 
-/** Creates a key pair. Its fingerprint never starts with a dash, because commands would take it for an option. One in 64 keys would, and is dropped. */
+/** Creates a key pair whose fingerprint does not start with a dash, which commands would take for an option. One key in 64 is discarded. */
 export function createKeyPair(): KeyPair {
   for (;;) {
     const made = keyPairOf(generatePrivateKey('ed25519'));

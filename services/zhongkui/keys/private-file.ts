@@ -91,7 +91,7 @@ export async function writePrivateFile(path: string, content: string, options: {
   await replaceFile(path, content, { mode });
 }
 
-/** Prevents that a device or a pipe is replaced by a file. Errors: KeyUnsafe. */
+/** Keeps a device or a pipe from being replaced by a file. Errors: KeyUnsafe. */
 export async function assertReplaceable(path: string): Promise<void> {
   const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error;

@@ -13,7 +13,7 @@ export interface JoinContext {
   readonly store: JoinStore;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Runs operations one after the other, because they read the machines' records and then change them. */
+  /** Serializes operations, because they read the host records and then change them. */
   inTurn<T>(work: () => Promise<T>): Promise<T>;
 }
 
@@ -29,7 +29,7 @@ export function createJoinContext(parts: Omit<JoinContext, 'inTurn'>): JoinConte
   };
 }
 
-/** Issues a certificate for a checked request. The machine's record is stored before the certificate is returned. */
+/** Issues a certificate for a checked request. The host's record is stored before the certificate is returned. */
 export async function certify(
   { authority, store }: JoinContext,
   request: ReadRequest,

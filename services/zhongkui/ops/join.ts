@@ -7,8 +7,8 @@ import type { CertificateAnswer, JoinRequest } from '../join-contract.ts';
 import { certify, type JoinContext } from './join-context.ts';
 
 /**
- * Issues the first certificate of a new machine in exchange for a join token. First come cheap checks, and the proof that the caller has the token. The token
- * is claimed after all other checks and before the certificate is issued. If the process crashes in between, the same key can repeat the request.
+ * Issues the first certificate of a new host in exchange for a join token. Cheap checks and the proof of the token come first. The token is claimed
+ * after all other checks and before the certificate is issued. If the process crashes in between, the same key can repeat the request.
  */
 export function join(context: JoinContext) {
   return async (request: JoinRequest): Promise<CertificateAnswer> => {
@@ -44,8 +44,8 @@ export function join(context: JoinContext) {
   };
 }
 
-/** `used`: the token was already used. The caller may be the machine that used it, and can then give a better explanation. */
+/** `used` marks a token that was already used. The caller may be the host that used it, and can then give a better explanation. */
 function refused(reason: string, used = false): ZhongkuiError {
-  const told = `${reason}: create a new one on the authority's machine with "feitian key join-token"`;
+  const told = `${reason}: create a new one on the authority's host with "feitian key join-token"`;
   return new ZhongkuiError('JoinRefused', told, used ? { details: { used } } : undefined);
 }

@@ -6,10 +6,7 @@ import { readKeyFile } from '../keys/identity-file.ts';
 import { parsePublicKey } from '../keys/key-pair.ts';
 import type { IssuedRecord } from '../store.ts';
 
-/**
- * Renews the token of a process, with the rights and the lifetime of the newest one that its key got. Tokens of people and delegated ones end as they were meant
- * to.
- */
+/** Renews a process's token, with the rights and lifetime of the newest token issued to its key. User tokens and delegated tokens cannot be renewed. */
 export async function renewToken(
   keys: KeyDirectory,
   { id, publicKey }: { id: string; publicKey: string },
@@ -20,15 +17,15 @@ export async function renewToken(
   const isCallers = present?.holder === caller.key && holder.fingerprint === caller.key && present.name === caller.name;
   if (!isCallers || !present.name.startsWith('service/') || present.expiresAtMs < nowMs)
     throw new ZhongkuiError('NoSuchKey', 'only a process can renew a token: its own, which this issuer has made and which has not expired');
-  // Other machines may not trust the new key yet.
+  // Other hosts may not trust the new key yet.
   if (present.issuer !== issuer.keyPair.fingerprint)
-    throw new ZhongkuiError('NoSuchKey', "the issuer's key was replaced: run feitian key roles, and copy its files to the machines");
+    throw new ZhongkuiError('NoSuchKey', "the issuer's key was replaced: run feitian key roles, and copy its files to the hosts");
   const newest = (await newestOf(keys, present))!;
   if (present.revoked || newest.revoked) throw new ZhongkuiError('TokenRevoked', `the token of ${present.name} was revoked`);
   return { token: (await issue(issuer, { ...termsOf(newest), holder }, nowMs)).token };
 }
 
-/** The administrator's key is in the directory itself. A revoked one is left as it is. */
+/** Renews the token of the administrator's key, which is in the key directory itself. Does nothing if it was revoked. */
 export async function renewAdmin(keys: KeyDirectory, nowMs: number): Promise<void> {
   const file = keys.fileOf(ADMIN);
   const { fingerprint } = (await readKeyFile(file)).keyPair;
@@ -42,7 +39,7 @@ const newestOf = async (
   { name, holder }: Pick<IssuedRecord, 'name' | 'holder'>,
 ): Promise<IssuedRecord | undefined> => (await store.list()).findLast((each) => each.name === name && each.holder === holder);
 
-/** Tokens end at whole seconds. */
+/** The options that reissue a token. The TTL is rounded, because tokens expire at whole seconds. */
 const termsOf = ({ name, capabilities, issuedAtMs, expiresAtMs }: IssuedRecord) => ({
   name,
   capabilities,

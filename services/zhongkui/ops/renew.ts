@@ -10,7 +10,7 @@ import type { CertificateAnswer, RenewRequest } from '../join-contract.ts';
 import { certify, type JoinContext } from './join-context.ts';
 
 /**
- * Issues the next certificate of a machine, for its next key. The request must be signed with the key of the present certificate, which must not have
+ * Issues the next certificate of a host, for its next key. The request must be signed with the key of the current certificate, which must not have
  * expired.
  */
 export function renew(context: JoinContext) {
@@ -21,7 +21,7 @@ export function renew(context: JoinContext) {
     if (!issuerOf(certificate, await authority.trusted(), clock.nowMs(), CLOCK_SKEW_MS_MAX))
       throw refused('it was not issued by this authority, or has expired: join again with a token');
     const current = subjectOf(certificate, cluster);
-    if (!current) throw refused(`it was not issued for a machine of ${cluster}`);
+    if (!current) throw refused(`it was not issued for a host of ${cluster}`);
     if (!isP256(certificate.publicKey) || !provesRenewal(cluster, certificate.publicKey, request))
       throw refused('the request is not signed by its key');
     return await context.inTurn(async () => {

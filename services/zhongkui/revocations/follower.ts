@@ -22,7 +22,7 @@ export interface FollowerOptions {
   clock?: Clock;
 }
 
-/** Three requests within the time that a copy stays fresh, so two of them may be lost. */
+/** Confirm three times within the freshness window, so that two requests may be lost. */
 const ASK_MS = REVOCATION_FRESH_MS / 3;
 const ASK_AGAIN_MS = 1_000;
 
@@ -100,7 +100,7 @@ class Picture implements RevocationView {
   readonly #entries = new Map<string, Revocation>();
   /** Revision of the last change in the copy; -1 if it is not loaded yet. */
   #revision = -1;
-  /** A request whose answer is newer than the copy. */
+  /** A pending confirmation: it named a revision that the copy has not reached yet. */
   #waiting: { revision: number; askedAtMs: number } | undefined;
 
   constructor(clock: Clock) {
