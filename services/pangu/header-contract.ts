@@ -3,7 +3,7 @@ import { idempotentMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';
 import { bytesSchema, chunkBytesSchema, idSchema, nodeSchema, offsetSchema, originSchema } from './contract-fields.ts';
 
-/** Chunk server methods that read the headers of chunk files, for chunks that are in no table. Part of `chunkServerService`. */
+/** Chunk server methods that read the headers of chunk files, for chunks that have no row in the database. Part of `chunkServerService`. */
 export const HEADERS_MAX = 2_000;
 
 export const chunkHeaderSchema = z.object({
@@ -14,7 +14,7 @@ export const chunkHeaderSchema = z.object({
   sealed: z.boolean(),
   /** Modification time of the chunk file. */
   changedAtMs: bytesSchema,
-  /** The day on which it was moved to quarantine, if it is there. */
+  /** The day on which the chunk was quarantined, if it is in quarantine. */
   quarantinedOn: z.string().optional(),
   origin: originSchema,
 });

@@ -42,7 +42,7 @@ const fsckPageSchema = z.object({
   problems: z.array(fsckProblemSchema),
   /** Chunk servers that did not answer. */
   silent: z.array(z.string()).optional(),
-  /** Where to continue; absent at the end. */
+  /** Cursor for the next page; absent on the last page. */
   next: idSchema.optional(),
 });
 export type FsckPage = z.infer<typeof fsckPageSchema>;
@@ -54,7 +54,7 @@ export const lackingSchema = z.object({
   /** Free space that a server needs to take a replica. */
   roomBytes: bytesSchema.optional(),
   nodes: z.array(nodeSchema),
-  /** How many of them can be read. */
+  /** How many of these nodes are up. */
   up: z.int(),
 });
 

@@ -15,7 +15,7 @@ import {
 } from './contract-fields.ts';
 import { pathResource } from './core/resources.ts';
 
-/** Methods for logs: of chunk servers (`logChunkMethods`) and of masters (`logMethods`). */
+/** The methods for logs that chunk servers (`logChunkMethods`) and masters (`logMethods`) offer. */
 const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
 const WITH_TICKET = 'identified';
 const OF_FILE = 'identified';
@@ -65,7 +65,7 @@ export const logChunkMethods = {
   }),
 };
 
-/** Where records are appended now. */
+/** The open chunk of a log, to which records are appended. */
 export const logPlaceSchema = z.object({
   chunk: idSchema,
   index: z.int(),

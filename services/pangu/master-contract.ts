@@ -39,7 +39,7 @@ const rateSchema = z.int().min(1).optional();
 
 export type Replica = z.infer<typeof replicaSchema>;
 
-/** Files of one directory, each with its name there and its new name. So a hundred thousand of them fit into a request. */
+/** Compact list of files in one directory, as pairs of old and new name, so that a hundred thousand files fit into a request. */
 const manyFilesSchema = z.object({ directory: pathSchema, names: z.array(z.tuple([z.string(), z.string()])) });
 export type ManyFiles = z.infer<typeof manyFilesSchema>;
 
@@ -124,7 +124,7 @@ export const masterService = defineService('pangu-master', {
       response: z.object({ file: idSchema, stat: statSchema, chunks: z.array(locatedChunkSchema) }),
       access: READ_PATH,
     }),
-    /** The same for a file that is already open, even if it was renamed. ENOENT if it was deleted permanently. */
+    /** Works like `open`, by file id, so it still finds a file that was renamed. ENOENT if it was deleted permanently. */
     locate: idempotentMethod({
       /** `settle`: a log's open chunk whose primary does not answer, so that the reader does not know the acknowledged length. */
       request: z.object({ file: idSchema, near: nodeSchema.optional(), settle: idSchema.optional() }),
@@ -205,7 +205,7 @@ export const masterService = defineService('pangu-master', {
             directory: pathSchema,
             files: z.union([z.array(z.object({ from: pathSchema, name: z.string() })), manyFilesSchema]),
             overwrite: z.boolean().default(false),
-            /** What is replaced goes to the trash. */
+            /** Move the replaced directory to the trash. */
             useTrash: z.boolean().optional(),
           }),
         ),
@@ -236,7 +236,7 @@ export const masterService = defineService('pangu-master', {
       request: z.object({ node: nodeSchema, draining: z.boolean() }),
       access: ADMIN,
     }),
-    /** Takes a disk of a chunk server out, until that restarts. Errors: EIO (it is down, has no such disk, or no other one). */
+    /** Retires a disk of a chunk server until that server restarts. Errors: EIO (the server is down, has no such disk, or has no other disk). */
     retireDisk: idempotentMethod({ request: z.object({ node: nodeSchema, path: z.string() }), access: ADMIN }),
     /** The replicas on a node, ordered by chunk. */
     heldReplicas: idempotentMethod({

@@ -10,7 +10,7 @@ import type { Crc } from './blocks.ts';
  * The table has four bytes for each block of 4 KiB: its CRC32C xor that of a block of zeros. So a checksum of 0 means that the block is all
  * zeros, and a new chunk has a table of zeros. Such blocks are not read from the file, so truncating only clears checksums.
  *
- * The two regions are written alternately: a checkpoint writes blocks to their place and the complete older region, then syncs once. Until this
+ * The two regions are written alternately: a checkpoint writes blocks in place and the complete older region, then syncs once. Until this
  * sync has succeeded, the journal has the same blocks (core/random-journal.ts) and the other region is intact, so the journal repairs a
  * checkpoint that a power failure interrupted. The CRC of the state also covers the table, so damage to either is detected.
  *
@@ -18,7 +18,7 @@ import type { Crc } from './blocks.ts';
  * number, so that versions without clones refuse it. Its table and data are in the shared file, whose states it ignores.
  */
 export const RANDOM_BLOCK_BYTES = 4096;
-/** Version of a new chunk. 0 is that of a copy that is not valid yet. */
+/** Version of a new chunk. Version 0 marks a copy that is not valid yet. */
 export const FIRST_VERSION = 1;
 /** Stamp of a new chunk. 0 means no stamp: the chunk is an unfinished copy, or a version of Feitian without stamps wrote it last. */
 export const FIRST_STAMP = 1;
@@ -34,9 +34,9 @@ export interface RandomState {
   capacityBytes: number;
   /** Replicas with another version are never read or written. */
   version: number;
-  /** The highest stamp of its writes (core/random-replicas.ts). */
+  /** The highest stamp (write counter) of the writes that this replica has (core/random-replicas.ts). */
   stamp: number;
-  /** The end of the last written byte; 0 if there is none. */
+  /** The offset after the last written byte; 0 if nothing was written. */
   end: number;
   /** Number of the checkpoint: the region with the larger one is current. */
   sequence: number;
@@ -56,10 +56,7 @@ export const randomDataOffset = (capacityBytes: number): number => 2 * regionByt
 
 let zeroCrc: number | undefined;
 
-/**
- * The checksum of a block in the table. 0 is reserved for zeros: another block with this checksum, about one in four billion, gets the highest
- * number instead.
- */
+/** A block's checksum as stored in the table. 0 is reserved for zeros: another block with that checksum (one in four billion) gets 0xffffffff. */
 export function sumOf(block: Uint8Array, crc: Crc): number {
   zeroCrc ??= crc(new Uint8Array(RANDOM_BLOCK_BYTES));
   const sum = (crc(block) ^ zeroCrc) >>> 0;
@@ -128,7 +125,7 @@ export function decodeRegion(region: Buffer, crc: Crc): { state: RandomState; ta
   return { state, table: readTable(bytes, blocksIn(state.capacityBytes)) };
 }
 
-/** The format on disk and in messages: little-endian, like all supported machines. */
+/** A checksum table as bytes, for disks and messages: little-endian, the native order of all supported hosts. */
 export function tableBytes(table: Uint32Array): Buffer {
   return Buffer.from(table.buffer, table.byteOffset, table.byteLength);
 }

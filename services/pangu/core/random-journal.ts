@@ -41,7 +41,7 @@ export interface JournalRecord {
   chunk: string;
   capacityBytes: number;
   version: number;
-  /** Absent in a record that has no room for it: see `hasRoomForStamp`. */
+  /** Absent in a record whose padding is too short for it: see `canHoldStamp`. */
   stamp?: number | undefined;
   end: number;
   /** The last checkpoint of the chunk (`RandomState.sequence`) before this record. */

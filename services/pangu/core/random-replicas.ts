@@ -1,14 +1,13 @@
 /**
  * Decides which replicas of a `random` file's chunk can be trusted. Two numbers tell them apart, on the replica and in the chunk's row:
  *
- * The **stamp** says whether a replica is *complete*, that is, has every acknowledged write. The writer gives each write a higher stamp, a replica
- * keeps the highest, and the writer reports it to a master soon after. A disk that was put back to a snapshot has a lower stamp. Its replica is
- * *stale*: it is never read or copied from.
+ * The **stamp** is a write counter. It says whether a replica is *complete*, that is, has every acknowledged write. The writer gives each write a
+ * higher stamp, a replica keeps the highest, and the writer reports it to a master soon after. A disk that was rolled back to a snapshot has a lower
+ * stamp. Its replica is *stale*: it is never read or copied from.
  *
- * The **version** says whether a replica is *current*. A master increases it to fence writes that are under way, and when the replicas change. A
- * replica whose server was away then keeps the old version, and stays in the rows. No write is acknowledged without it, so it is still complete,
- * and may be all that is left one day. But it may differ in writes that were never acknowledged. So it is made equal to a current replica before it
- * gets the version.
+ * The **version** says whether a replica is *current*. A master increases it to fence writes in flight, and when the replicas change. A replica whose
+ * server was down then keeps the old version, and stays in the rows. No write is acknowledged without it, so it is still complete, and may become the
+ * last copy. But it may differ in writes that were never acknowledged. So it is made equal to a current replica before it gets the version.
  */
 export interface ReplicaState {
   node: string;
@@ -19,7 +18,7 @@ export interface ReplicaState {
   digest: number;
 }
 
-/** The numbers in the chunk's row. */
+/** The version and stamp in the chunk's row. */
 export interface RowNumbers {
   version: number;
   stamp: number;
@@ -39,7 +38,7 @@ export function sourcesOf(states: readonly ReplicaState[], row: RowNumbers): Rep
   return complete.filter((state) => state.version === version);
 }
 
-/** `isSomeSilent`: the server of another replica does not answer. */
+/** Whether a repair must first raise the chunk's version. `isSomeSilent`: the server of another replica does not answer. */
 export function needsNewVersion(states: readonly ReplicaState[], row: RowNumbers, isSomeSilent: boolean): boolean {
   const [source] = sourcesOf(states, row);
   if (!source) return false;
@@ -49,7 +48,7 @@ export function needsNewVersion(states: readonly ReplicaState[], row: RowNumbers
   return states.some((state) => state.version === row.version && !isComplete(state, row));
 }
 
-/** Chooses the content that a file keeps when its writer has failed: that with the latest write, and of those the most frequent. */
+/** Chooses the replica whose content is kept after a writer failed: the one with the highest stamp, and among those the most common content. */
 export function latestOf(states: readonly ReplicaState[]): ReplicaState | undefined {
   const votes = ({ digest }: ReplicaState): number => states.filter((other) => other.digest === digest).length;
   return [...states].sort((a, b) => (b.stamp ?? 0) - (a.stamp ?? 0) || votes(b) - votes(a))[0];

@@ -1,12 +1,12 @@
 /**
- * Decides when a read is late, and whether another replica may be asked then (hedged requests: Dean and Barroso, "The tail at scale", 2013). A
- * read is late when it takes longer than the 95th percentile of recent reads of similar size from the same node. So a node that is always slow
- * does not cause two requests each time, and a hanging node is noticed within the time of a slow read.
+ * Decides when a read is late, and whether a hedged request may be sent to another replica (Dean and Barroso, "The tail at scale", 2013). A read is
+ * late when it takes longer than the 95th percentile of recent reads of similar size from the same node. So a node that is always slow does not cause
+ * two requests each time, and a hanging node is noticed within the time of a slow read.
  *
- * If the whole cluster is slow, every read is late, and second requests would double the load. So they are limited: each read earns a twentieth
- * of a second request. Unused ones are saved up to a maximum, for the moment when a server with many running requests hangs.
+ * If the whole cluster is slow, every read is late, and hedging would double the load. So a token bucket limits it: each read adds a twentieth of a
+ * token, and a hedged request costs one. Tokens accumulate up to a maximum, for when a server with many running requests hangs.
  *
- * Invariant: for n reads there are at most n/20 + 32 second requests.
+ * Invariant: for n reads there are at most n/20 + 32 hedged requests.
  */
 const EARNED_PER_READ = 0.05;
 const KEPT_MAX = 32;
@@ -17,15 +17,12 @@ const SAMPLES_MIN = 16;
 /** The percentile is recomputed after this many reads, because sorting costs more than a small read. */
 const RENEW_EVERY = 16;
 const PERCENTILE = 0.95;
-/**
- * Limits of the delay before a second request: not shorter than a pause of a process, and not longer than this even for a node without good
- * samples.
- */
+/** Limits of the hedging delay. The minimum covers a brief pause of a process; the maximum also applies to a node without good samples. */
 const LATE_MS_MIN = 5;
 const LATE_MS_MAX = 500;
 /** One read in twenty is late by definition, so only several in a row mean that a node hangs. */
 const OVERTAKEN_MAX = 3;
-/** Larger reads take longer than those of up to one block. */
+/** Reads of up to one block are sampled separately, because larger ones take longer. */
 const SMALL_BYTES_MAX = 64 * 1024;
 
 interface Samples {
@@ -37,7 +34,7 @@ interface Samples {
 
 export class ReadTimes {
   readonly #samples = new Map<string, Samples>();
-  /** Number of overtaken reads in a row. */
+  /** Number of consecutive reads that lost against a hedged request, by node. */
   readonly #overtaken = new Map<string, number>();
   #tokens = KEPT_MAX;
 
@@ -47,10 +44,7 @@ export class ReadTimes {
     this.#add(node, bytes, ms);
   }
 
-  /**
-   * Records that a second request was faster, after this read had taken `ms`. @returns whether the node seems to hang: several reads in a row
-   * were overtaken
-   */
+  /** Records that a hedged request won after this read had taken `ms`. @returns whether the node seems to hang: it lost several times in a row */
   noteOvertaken(node: string, bytes: number, ms: number): boolean {
     this.#add(node, bytes, ms);
     const times = (this.#overtaken.get(node) ?? 0) + 1;
@@ -75,12 +69,12 @@ export class ReadTimes {
     return this.#samples.get(keyOf(node, bytes))?.lateAfterMs ?? LATE_MS_MAX;
   }
 
-  /** Call it for each read. */
+  /** Adds one read's share to the hedging budget. Call it for each read. */
   earn(): void {
     this.#tokens = Math.min(KEPT_MAX, this.#tokens + EARNED_PER_READ);
   }
 
-  /** Returns false if there is no second request left. */
+  /** Takes a token for a hedged request; returns false if there is none. */
   pay(): boolean {
     // The sum of twenty times 0.05 is slightly less than one.
     if (this.#tokens < 1 - 1e-9) return false;

@@ -1,7 +1,7 @@
 /**
- * Determines how much a sequential reader requests in advance. A slow consumer needs little data in memory. One that waits for data needs more
- * parallel requests to several servers, and larger ones, because each call has a fixed cost. So the window starts small and doubles each time the
- * reader had to wait, up to a limit. A piece is a quarter of the window.
+ * The read-ahead window of a sequential reader. A slow consumer needs little data in memory. One that waits for data needs more parallel requests to
+ * several servers, and larger ones, because each call has a fixed cost. So the window starts small and doubles each time the reader had to wait, up
+ * to a limit. A piece is a quarter of the window.
  *
  * Invariant: BYTES_MIN <= bytes <= BYTES_MAX, PIECE_BYTES_MIN <= pieceBytes <= BYTES_MAX / 4.
  */
@@ -25,7 +25,7 @@ export class ReadWindow {
     return Math.max(PIECE_BYTES_MIN, this.#bytes / 4);
   }
 
-  /** Call it when a piece is needed; `late`: it has not arrived yet. */
+  /** Adapts the window each time the consumer needs a piece. `late`: the piece has not arrived yet. */
   wanted(late: boolean): void {
     if (late) {
       this.#bytes = Math.min(BYTES_MAX, this.#bytes * 2);

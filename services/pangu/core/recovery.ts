@@ -33,7 +33,7 @@ export interface RecoveredChunk {
 /** `missing`: acknowledged bytes are on no replica that answered. */
 export type Recovery = { kind: 'ends'; keep: RecoveredChunk[]; drop: string[] } | { kind: 'missing'; chunk: string };
 
-/** `chunks`: ordered by offset. */
+/** Decides which chunks to keep, and their lengths. `chunks`: ordered by offset. */
 export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
   const keep: RecoveredChunk[] = [];
   let end = 0;
@@ -81,8 +81,8 @@ export function planWithLosses(chunks: readonly FoundChunk[]): { plan: Recovery;
 }
 
 /**
- * A file is not closed with fewer than `minReplicas` of a chunk while silent servers may come back. It is when they count as dead, because only a
- * closed file gets new replicas. This holds for `random` files too.
+ * Whether recovery must wait: a chunk has fewer than `minReplicas` while unresponsive servers may come back. Once those count as dead, the file is
+ * closed anyway, because only a closed file gets new replicas. This holds for `random` files too.
  */
 export function mustAwaitServers(chunk: {
   count: number;

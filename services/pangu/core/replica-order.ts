@@ -1,13 +1,13 @@
 import type { Random } from '../../base/random.ts';
 
-/** Distance of a replica from the reader: on the same node, on the same machine, in the same rack, or elsewhere. */
+/** Distance of a replica from the reader: on the same node, on the same host (`machine`), in the same rack, or elsewhere. */
 export const DISTANCES = ['node', 'machine', 'rack', 'elsewhere'] as const;
 export type Distance = (typeof DISTANCES)[number];
 
 export interface Place {
   id: string;
   rack: string;
-  /** @default the node itself */
+  /** The node's host. @default the node itself */
   machine?: string;
 }
 

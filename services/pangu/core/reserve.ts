@@ -1,21 +1,21 @@
 /**
- * Writers of logs and random files extend them without asking a master each time. So below a quota, a master returns a size up to which the file
- * may grow before the next request, and this size counts against the quota. A large step means few requests, but nobody else can use the reserved
- * space. So a file may double, but never gets more than a quarter of the remaining quota: a directory can be filled to the last byte, in steps
- * that become smaller.
+ * Quota reservations. Writers of logs and random files extend them without asking a master each time. So below a quota, a master returns a size up to
+ * which the file may grow before the next request, and this size counts against the quota. A large step means few requests, but no other file can use
+ * the reserved space. So a file may double, but never gets more than a quarter of the remaining quota: a directory can be filled to the last byte, in
+ * steps that become smaller.
  */
 const FIRST_BYTES = 64 * 1024;
 /** Smaller steps are not worth a request. */
 const STEP_BYTES_MIN = 4 * 1024;
 
 export interface Growth {
-  /** The size with which the file counts now. */
+  /** The size that currently counts against the quota. */
   counted: number;
   /** The size that the file needs. */
   wanted: number;
   /** Remaining quota; negative if the quota was set below the current usage. */
   leftBytes: number;
-  /** Larger values are useless, because the chunk ends here. */
+  /** The end of the current chunk; reserving more would be useless. */
   lengthMax: number;
 }
 

@@ -3,9 +3,9 @@ import { ResourceMemo } from '../../base/resource-memo.ts';
 import { checkName, childPath, formatPath, parsePath } from './path.ts';
 
 /**
- * Converts paths in requests to resources, `pangu://<cluster>/<path>`, and escapes characters that resource names cannot contain. It uses the
- * same parser as the operations, so the checked path is the one that is used, and invalid paths fail with the same error. A caller that may write
- * to a path may also create its missing parents, and move it away.
+ * Converts a path in a request to its resource name for permission checks, `pangu://<cluster>/<path>`, with reserved characters escaped. It uses the
+ * same parser as the operations, so the checked path is the one that is used, and invalid paths fail with the same error. A caller that may write to
+ * a path may also create its missing parents, and move it away.
  */
 export function pathResource(path: string, cluster: string): string {
   // Most paths need no change, and parsing and formatting one would cost half as much as a call.
@@ -20,7 +20,7 @@ interface Publication {
   files: readonly { from: string; name: string }[] | { directory: string };
 }
 
-/** Each directory to be published with its files, and the source of each file. */
+/** The resources that a `publish` needs permission for: each target directory with its files, and the source of each file. */
 export function publicationResources(publications: readonly Publication[], cluster: string): string[] {
   // An empty publication changes nothing and names no path, so check the permission for the root.
   if (publications.length === 0) return [`pangu://${cluster}/`];

@@ -1,13 +1,13 @@
 /**
- * Plans which replicas to move so that all nodes are equally full: each uses the same share of its capacity, so a disk that is twice as large
- * gets twice as much.
+ * Plans which replicas to move so that all nodes are equally full: each uses the same share of its capacity, so a disk that is twice as large gets
+ * twice as much.
  *
  * Replicas are moved from nodes above their target to nodes below it, from the fullest to the emptiest first. No move takes either node past its
- * target by more than half of the moved size. So a target never becomes a source, no replica is moved twice, and the moves end. A replica is not
- * moved if two replicas of its chunk would then share a rack that were in different racks before: safety is more important than balance.
+ * target by more than half of the moved size. So a destination never becomes a source, no replica is moved twice, and the moves end. A replica is not
+ * moved if that would put it in the same rack as another replica of its chunk: safety is more important than balance.
  *
- * Missing replicas count as if they existed, because a repair will create them on the emptier nodes. Otherwise a balance would fill these nodes first, and the
- * next one would have to move data back.
+ * Missing replicas count as if they existed, because a repair will create them on the emptier nodes. Otherwise a balance would fill these nodes
+ * first, and the next one would have to move data back.
  */
 export interface SpreadNode {
   id: string;
@@ -40,10 +40,7 @@ export interface SpreadInput {
   missingBytes?: number;
   /** Chunks that were already moved. */
   moved?: ReadonlySet<string>;
-  /**
-   * If set, only these nodes are sources, and they are never targets, however full others become. So nothing is moved twice. @default all nodes
-   * above their target
-   */
+  /** If set, only these nodes are sources, and they never receive replicas, so nothing is moved twice. @default all nodes above their target */
   givers?: ReadonlySet<string>;
   /** @default no limit */
   bytesMax?: number;

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 
 /**
- * Detects parts of the storage that do not belong together. The database, Nuwa, Temporal and every disk have a mark: the id of the cluster's
- * storage, and a generation. The database increases the generation every minute and then sends it to the other parts. So if a part has a higher
- * generation than the database, the database was restored from an older copy. If a part has a lower generation than it has confirmed, the part
+ * The storage mark detects parts of a cluster's storage that do not belong together. The database, Nuwa, Temporal and every disk have a mark: the id
+ * of the storage, and a generation. The database increases the generation every minute and then sends it to the other parts. So if a part has a
+ * higher generation than the database, the database was restored from an older copy. If a part has a lower generation than it has confirmed, the part
  * was restored from an older copy.
  */
 export const storageMarkSchema = z.object({
@@ -23,7 +23,7 @@ export type Standing =
   | 'older' // it was restored from an older copy
   | 'ahead'; // the database was restored from an older copy
 
-/** `confirmed`: the last generation that the part has confirmed. */
+/** Compares a part's mark with the database's. `confirmed`: the last generation that the part has confirmed. */
 export function standingOf(mark: StorageMark | undefined, database: Omit<StorageMark, 'atMs'>, confirmed: number | undefined): Standing {
   if (!mark) return confirmed === undefined ? 'new' : 'lost';
   if (mark.id !== database.id) return 'foreign';

@@ -1,7 +1,6 @@
 /**
- * Chooses which replicas of a chunk to remove if there are too many, because a dead server came back or its file wants fewer. The remaining ones
- * are on servers that are up and not draining, as many as wanted, in as many different racks as possible. Of two that are equally good, the one
- * on the emptier disk stays.
+ * Chooses which replicas of a chunk to remove if there are too many, because a dead server came back or its file wants fewer. The remaining ones are
+ * on servers that are up and not draining, as many as wanted, in as many different racks as possible. On a tie, the one on the emptier disk stays.
  */
 export interface SurplusNode {
   id: string;
@@ -10,7 +9,7 @@ export interface SurplusNode {
   draining?: boolean;
 }
 
-/** `there`: the running servers with replicas. @returns nodes whose replicas are removed; none if too few would remain */
+/** `holders`: the running servers with replicas. @returns nodes whose replicas are removed; none if too few would remain */
 export function chooseSurplus(there: readonly SurplusNode[], wanted: number): string[] {
   const stay = there.filter(({ draining }) => !draining);
   if (wanted < 1 || stay.length < wanted || there.length <= wanted) return [];

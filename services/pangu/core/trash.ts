@@ -15,7 +15,7 @@ export const TRASH_BUCKET_MS = 10 * 60_000;
 const NOBODYS = 'nobody';
 const encoder = new TextEncoder();
 
-/** Makes one name from an owner: `user/alice` becomes `user:alice`. */
+/** The name of an owner's directory in the trash: `user/alice` becomes `user:alice`. */
 export function trashUser(owner: string): string {
   const name = owner.replaceAll('/', ':').replaceAll('\0', '');
   return name === '' || name === '.' || name === '..' || encoder.encode(name).length > 255 ? NOBODYS : name;
@@ -41,23 +41,23 @@ export function isDirectoryOfTrash(names: readonly string[]): boolean {
   return isInTrash(names) && names.length <= 2;
 }
 
-/** Must be called whenever a file gets a name. Errors: EINVAL. */
+/** Refuses paths that are reserved for trash directories. Must be called whenever a file is created or moved. Errors: EINVAL. */
 export function checkFilePlace(names: readonly string[]): void {
   if (isDirectoryOfTrash(names))
     throw new PanguError('EINVAL', `${formatPath(names)} is reserved for a directory of the trash, so a file cannot have this name`);
 }
 
-/** The old path of something in the trash; undefined for other paths. */
+/** The original path of an entry in the trash; undefined for other paths. */
 export function originOf(names: readonly string[]): string[] | undefined {
   return isInTrash(names) && names.length > 3 && bucketTimeMs(names[2]!) !== undefined ? names.slice(3) : undefined;
 }
 
-/** The end of the time in which the files in a directory of this name were removed; undefined for names that the trash does not create. */
+/** The end of the time range that a trash directory of this name covers; undefined for names that the trash does not create. */
 export function bucketTimeMs(name: string): number | undefined {
   return bucketTimes(name)?.untilMs;
 }
 
-/** The time in which the files in a directory of this name were removed. */
+/** The range of removal times that a trash directory of this name covers. */
 export function bucketTimes(name: string): { sinceMs: number; untilMs: number } | undefined {
   const [, date, hour, minute, rest] = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)(?:-(\d\d\.\d{3}))?Z(?:-[0-9a-z-]+)?$/.exec(name) ?? [];
   if (date === undefined) return undefined;

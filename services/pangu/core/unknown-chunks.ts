@@ -1,6 +1,7 @@
 /**
- * Chunk files that are in no row are leftovers of delayed requests: a healthy cluster has only a few. Many of them mean that the tables do not
- * belong to the disk: they are lost, outdated, or those of another cluster. Then nothing may be changed until an administrator has checked it.
+ * Decides whether a disk has too many unknown chunk files, those without a row in the database. They are normally leftovers of delayed requests, so a
+ * healthy cluster has only a few. Many mean that the database is lost, outdated, or from another cluster. Then nothing may be changed until an
+ * administrator has checked it.
  */
 const SHARE_MAX = 0.05;
 const FEW = 10;

@@ -4,7 +4,7 @@ import type { WorkPlan, WorkProgress } from '../work-contract.ts';
 
 const TITLES = { repair: 'Replicas are created again', balance: 'Nodes are balanced', drain: 'Nodes are drained' } as const;
 
-/** The current details in the Temporal Web UI. */
+/** The Markdown that the Temporal Web UI shows as the current details of a repair, balance or drain. */
 export function workDetails(progress: WorkProgress, plan: WorkPlan | undefined): string {
   const { kind, phase, replicas, bytes, replicasLeft, bytesLeft, bytesPerSecond, message } = progress;
   const lines = [`**${TITLES[kind]}**: ${phase}`, ''];

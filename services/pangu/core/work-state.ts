@@ -9,7 +9,7 @@ export class WorkState extends LongState<WorkPhase> {
   plan: WorkPlan | undefined;
   #replicas: number;
   #bytes: number;
-  /** What is left, by node or for all together, depending on the kind of step. */
+  /** Remaining work, by node or under the key `all`, depending on the kind of step. */
   readonly #left = new Map<string, { replicas: number; bytes: number; waiting: string }>();
   readonly #nodes: Map<string, NodeMoves>;
 
@@ -31,7 +31,7 @@ export class WorkState extends LongState<WorkPhase> {
     this.#left.set('all', { replicas: plan.replicas, bytes: plan.bytes, waiting: '' });
     for (const { id, replicas, bytes, target } of plan.nodes) {
       if (this.kind === 'drain') this.#nodes.set(id, { ...NOTHING, replicasLeft: replicas, bytesLeft: bytes });
-      // A repair may bring the rest.
+      // Cap at the planned bytes: a repair may fill the rest of the node's target.
       else if (target > bytes) this.#nodes.set(id, { ...NOTHING, bytesLeft: Math.min(target - bytes, plan.bytes) });
     }
   }

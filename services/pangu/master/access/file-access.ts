@@ -17,14 +17,14 @@ export type Named = { file: string } | { chunk: string };
 /** Paths have at most 4,096 bytes, so at most half as many names. */
 const DEPTH_MAX = 2_048;
 
-/** Throws KuafuError PermissionDenied. Without a guard, everything is allowed. */
+/** Checks the caller's permission for the file's path; throws KuafuError PermissionDenied. Without authentication, everything is allowed. */
 export async function assertMay(context: MasterContext, caller: Caller, operation: string, named: Named): Promise<void> {
   if (caller === NOBODY || caller.refusal(operation, pathResource('/', context.cluster)) === undefined) return;
   const path = await pathOf(context, named);
   if (path === undefined) return;
   const reason = caller.refusal(operation, pathResource(path, context.cluster));
   if (reason === undefined) return;
-  // The caller gets neither the path nor the reason, because both would reveal where somebody else's file is.
+  // The caller gets neither the path nor the reason, because both would reveal where another user's file is.
   const details = { operation, ...named };
   throw new KuafuError('PermissionDenied', `this caller may not ${operation} that file`, { details, cause: new Error(reason) });
 }

@@ -10,6 +10,7 @@ function ticketFor({ tickets }: MasterContext, { caller }: CallContext, operatio
     tickets ? { ...place, ticket: tickets.make({ chunk: place.chunk, operation, token: caller.token }, systemClock.nowMs()) } : place;
 }
 
+/** Wraps a handler whose reply lists chunks, and adds a read ticket to each. */
 export function readers(context: MasterContext) {
   return <Request, Reply extends { chunks: LocatedChunk[] }>(handle: (request: Request, call: CallContext) => Promise<Reply>) =>
     async (request: Request, call: CallContext): Promise<Reply> => {
@@ -18,8 +19,8 @@ export function readers(context: MasterContext) {
     };
 }
 
-/** Gives a ticket for a single chunk. */
-function place(operation: TicketOperation) {
+/** Wraps a handler whose reply names one chunk, and adds a ticket for that chunk. */
+function withTicket(operation: TicketOperation) {
   return (context: MasterContext) =>
     <Request, Reply extends { chunk: string; ticket?: string | undefined }>(
       handle: (request: Request, call: CallContext) => Promise<Reply>,
@@ -28,5 +29,5 @@ function place(operation: TicketOperation) {
       ticketFor(context, call, operation)(await handle(request, call));
 }
 
-export const reader = place('read');
-export const writers = place('write');
+export const reader = withTicket('read');
+export const writers = withTicket('write');
