@@ -17,7 +17,7 @@ export interface ChunkServerInfo extends PlacementNode {
   /** The size of the disks that accept chunks; 0 if an older server does not report it. @default 0 */
   totalBytes?: number;
   disks?: readonly DiskSpace[];
-  /** Since when this master has seen it registered, by `performance.now()`. */
+  /** When this master first saw the current registration, by `performance.now()`. */
   upSinceMs?: number;
   /** Orders servers by their last registration, in the same way on all masters. */
   registration?: number;
@@ -33,7 +33,7 @@ export interface ChunkServers {
 export interface MasterContext {
   readonly cluster: string;
   readonly db: Database;
-  /** Absent: each call uses its own statements. */
+  /** Batched versions of frequent operations. If absent, each call uses its own statements. */
   readonly together?: Together;
   readonly chunkServers: ChunkServers;
   /** Returns a client for the chunk server at an address. */

@@ -12,20 +12,18 @@ import { discardLateCopies } from '../replicas/copy-replica.ts';
 import { judgeSpares, type Undecided } from './spares.ts';
 
 /**
- * Frees the space of removed files. Each step leaves the tables consistent:
+ * Garbage collection: frees the space of removed files. Each step leaves the tables consistent:
  *
- *   0. removed logs take no more records (removed-logs.ts)
- *   1. inodes that were removed longer ago than the grace time: children of a directory become removed inodes themselves; replicas of a file
- *      become rows
- *      of `garbage`, and the file's rows are deleted
- *   2. rows of `garbage` whose chunk server is up and that are not needed any more (spares.ts): the server deletes the chunks, then the rows are
- *      deleted.
- *      This is suspended while a backup holds deletions (hold-deletions.ts)
- *   3. copies that did not complete in time become rows of `garbage`
- *   4. expired request ids are deleted
+ * 0. Removed logs are sealed (removed-logs.ts).
+ * 1. For inodes removed longer ago than the grace time: the children of a directory become removed inodes themselves; the replicas of a file become
+ *    rows of `garbage`, and the file's rows are deleted.
+ * 2. For rows of `garbage` whose chunk server is up and that are not needed as spares (spares.ts): the server deletes the chunks, then the rows are
+ *    deleted. This is suspended while a backup holds deletions (hold-deletions.ts).
+ * 3. Copies that did not complete in time become rows of `garbage`.
+ * 4. Expired request ids are deleted.
  *
- * Every master runs this loop. Rows that another master is handling are skipped, and deleting a chunk twice does no harm. Rows of a chunk server
- * that is down stay until it is back.
+ * Every master runs this loop. Rows that another master is handling are skipped, and deleting a chunk twice does no harm. Rows of a chunk server that
+ * is down stay until it is back.
  */
 export interface GarbageOptions {
   /** How long clients that have a removed file open can still read it. @default 30_000 */
@@ -37,7 +35,7 @@ export interface GarbageOptions {
 /** Rows per transaction, which takes some tens of milliseconds. */
 const BATCH = 1_000;
 const DELETE_TIMEOUT_MS = 30_000;
-/** A cluster that has deleted nothing for a while looks less often. */
+/** Backoff: after this many idle rounds, the pause grows by this factor. */
 const IDLE = { afterRounds: 25, factor: 4 };
 
 export function startGarbageLoop(context: MasterContext, { graceMs = 30_000, pauseMs = 2_000 }: GarbageOptions = {}): Loop {

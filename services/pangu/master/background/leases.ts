@@ -67,7 +67,7 @@ async function recoverOnce(context: MasterContext, writers: WatchedWriters, sign
   }
 }
 
-/** Seals chunks of logs that have a replica on a server that is draining, or that was away for too long to be restarting. */
+/** Seals chunks of logs that have a replica on a server that is draining, or that was down for too long to be restarting. */
 async function endLeftLogs(context: MasterContext): Promise<void> {
   const { db, chunkServers } = context;
   const away = await rows<{ id: string }>(
@@ -83,7 +83,7 @@ async function endLeftLogs(context: MasterContext): Promise<void> {
   await endOpenLogs(context, there, `${left.join(', ')}: down or draining`);
 }
 
-/** Seals chunks of logs whose next chunk would have more replicas. */
+/** Seals under-replicated chunks of logs if the next chunk would get more replicas. */
 async function endShortLogs(context: MasterContext): Promise<void> {
   const { db, chunkServers, random } = context;
   const short = await rows<PlacementWish & { chunk: string; held: number }>(

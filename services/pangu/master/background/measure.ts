@@ -6,7 +6,7 @@ import { CHUNK_STATES } from '../../core/states.ts';
 import { SETTLED } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
-/** Figures of the whole cluster from the tables, at one moment. */
+/** A snapshot of cluster-wide statistics from the tables. */
 export interface Figures {
   files: number;
   fileBytes: number;
@@ -17,15 +17,12 @@ export interface Figures {
 }
 
 const MEASURE_MS = 5_000;
-/**
- * The pause is at least this many times the duration of the queries. So on a large cluster they use a twentieth of one core, and the figures are
- * updated less often.
- */
+/** The pause is at least this many times the duration of the queries, so on a large cluster they use at most a twentieth of one core. */
 const PAUSE_SHARE = 19;
 
 /**
- * Queries the tables every few seconds, so that requests for metrics do not wait for the database. @returns the last figures; nothing while
- * Postgres is down
+ * Queries the statistics every few seconds, so that metric scrapes do not wait for the database. @returns the last values; none while Postgres is
+ * down
  */
 export function startMeasuring(
   context: MasterContext,

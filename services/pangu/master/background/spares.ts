@@ -8,9 +8,9 @@ import { DEAD } from '../replicas/dead-nodes.ts';
 import { isUseless, judgeReplica, type Verdict } from '../replicas/judge-replica.ts';
 
 /**
- * A writer continues without replicas whose servers do not answer, and nobody has verified the remaining ones. So the dropped replicas stay on
- * their disks as spares until one of the others was found valid. If none is, a valid spare counts as a replica again. If all others are damaged,
- * any spare counts again, and they are repaired from it. A spare that missed nothing also counts again while the chunk lacks replicas.
+ * A spare is a replica that a writer dropped because its server did not answer. The remaining replicas are not verified yet, so the spare stays on
+ * its disk until one of them is found valid. If none is, a valid spare is reinstated as a replica. If all others are damaged, any spare is
+ * reinstated, and they are repaired from it. A spare that missed no write is also reinstated while the chunk is under-replicated.
  */
 interface Spare {
   chunk: string;
@@ -30,7 +30,7 @@ const AGAIN_MS = 60_000;
 /** The time until which an undecided spare is skipped, by `<chunk>/<node>`, in monotonic ms. */
 export type Undecided = Map<string, number>;
 
-/** @returns whether there may be more to do at once */
+/** Checks a batch of spares, and releases or reinstates each. @returns whether there may be more to do at once */
 export async function judgeSpares(context: MasterContext, undecided: Undecided): Promise<boolean> {
   const { db, chunkServers, log } = context;
   // Spares of removed files are not needed. A replica of a random file is only dropped for a write, so it is stale.
@@ -89,7 +89,7 @@ async function mayGo(context: MasterContext, spare: Spare): Promise<boolean> {
   return false;
 }
 
-/** @returns false if the server has nothing of the chunk */
+/** Makes a spare a replica again. @returns false if its server has no bytes of the chunk */
 async function countAgain(
   { db, chunkServers, chunkServerAt, log }: MasterContext,
   { chunk, node, length }: Spare,

@@ -19,9 +19,9 @@ interface Placed extends Hidden {
 }
 
 /**
- * Makes small files of mode `w` appear at their paths and replace existing ones: the steps of `commit`, each done for all files, in one
- * transaction. Rows are locked in a fixed order. A file that is not the usual case is left out (undefined). If something changes meanwhile, all
- * fail, and each is then committed separately.
+ * Commits small hidden files (mode `w`) to their paths, replacing existing files: the steps of `commit`, each done for all files, in one transaction.
+ * Rows are locked in a fixed order. A file that needs special handling is left out (undefined). If something changes meanwhile, the batch fails, and
+ * each file is then committed separately.
  */
 export function appearInBatch(db: Database, asked: readonly CommitAsked[]): Promise<(Inode | undefined)[]> {
   return db.transaction(async (tx) => {
@@ -35,7 +35,7 @@ export function appearInBatch(db: Database, asked: readonly CommitAsked[]): Prom
   });
 }
 
-/** Files that are hidden, open, and belong to this writer. */
+/** Locks and returns the requested files that are hidden, open, and still belong to their writer. */
 function lockHidden(tx: Queryable, asked: readonly CommitAsked[]): Promise<Hidden[]> {
   return rows<Hidden>(
     tx,
@@ -53,7 +53,7 @@ function lockHidden(tx: Queryable, asked: readonly CommitAsked[]): Promise<Hidde
   );
 }
 
-/** Chooses one file for each path. If several want the same path, the others are done later. */
+/** Resolves the target path of each file. If several files have the same target, only the first is kept; the others are committed later. */
 async function findPlaces(tx: Queryable, hidden: readonly Hidden[]): Promise<Placed[]> {
   if (hidden.length === 0) return [];
   const walked = await walk(

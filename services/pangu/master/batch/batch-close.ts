@@ -14,7 +14,7 @@ export interface CommitAsked {
   readonly length: number;
 }
 
-/** Returns undefined if this is not the usual end of a small file. */
+/** Converts a `commit` request for the batched fast path; undefined unless it closes a file of one sealed chunk without lost replicas. */
 export function toClose({ file, chunks, close, epoch }: Request): CommitAsked | undefined {
   const [written, ...more] = chunks;
   if (!close || !written || more.length > 0 || epoch === undefined) return undefined;
@@ -23,10 +23,10 @@ export function toClose({ file, chunks, close, epoch }: Request): CommitAsked | 
 }
 
 /**
- * Most files have one chunk and are at their path, written by their creator. For these, one statement instead of five does all checks and
- * changes, for all files that are being closed at this moment. Undefined: a condition is not met, and the normal transaction reports which one.
- * Chunks that are added while this statement waits for a row belong to another writer with another epoch; this writer created all of its chunks
- * before it closes the file. The row is locked, so it can be found again by its physical location.
+ * Closes a batch of small files. Most have one chunk, are at their path, and are written by their creator. For these, one statement instead of five
+ * does all checks and changes. The result is undefined where a condition is not met; the normal transaction then reports which one. Chunks that are
+ * added while this statement waits for a row belong to another writer with another epoch; this writer created all of its chunks before closing. The
+ * row is locked, so it can be found again by its `ctid`.
  */
 export async function closeInBatch(db: Database, asked: CommitAsked[]): Promise<(Inode | undefined)[]> {
   const closed = await closeAtPaths(db, asked);

@@ -12,22 +12,22 @@ import { chunkBytesBelow, type Found, type Inode, walk, walkToEnds } from '../tr
 import { type CommitAsked, closeInBatch } from './batch-close.ts';
 
 /**
- * For small files, most of a master's work is the SQL statement: the round trip to Postgres, its plan and its commit. So concurrent requests are
- * combined into one statement and committed with one sync. Each request is decided separately, with the state of the database at one moment
- * between its call and its reply. Unusual cases (another request was faster, a quota is full, a lock is taken) are left to the separate
+ * Request batching. For small files, most of a master's work is the SQL statement: the round trip to Postgres, its plan and its commit. So concurrent
+ * requests are combined into one statement and committed with one sync. Each request is decided separately, on the state of the database at one point
+ * in time between its call and its reply. Unusual cases (another request was faster, a quota is full, a lock is taken) are left to the unbatched
  * operation, which handles all cases and reports errors.
  */
 export interface Together {
   readonly stat: Gather<Names, Found<Inode>>;
   readonly open: Gather<Names, Found<Inode & WithChunks>>;
-  /** Undefined: not done, so run the separate operation. */
+  /** An undefined result means that the caller must run the unbatched operation. */
   readonly create: Gather<CreateAsked, Created | undefined>;
   readonly close: Gather<CommitAsked, Inode | undefined>;
 }
 
 type Names = readonly string[];
 
-/** While one statement runs, the next is collected. A second one uses both processors of a small machine. */
+/** Concurrent statements. While they run, the next batch is collected. Two use both processors of a small host. */
 const AT_ONCE = 2;
 /** Larger batches save nothing, and delay their first request. */
 const MOST = 64;
@@ -103,7 +103,7 @@ async function createInBatch(context: MasterContext, db: Database, asked: Create
   return planned.map((each) => (each && made.has(each.id) ? createdOf(context, each) : undefined));
 }
 
-/** Finds a place for a chunk. If there is none, the separate operation reports why. */
+/** Places a chunk, or returns undefined; the unbatched operation then reports why placement failed. */
 function placeOrNot(context: MasterContext, wish: Parameters<typeof placeChunk>[1]): PlacedChunk | undefined {
   try {
     return placeChunk(context, wish);

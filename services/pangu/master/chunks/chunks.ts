@@ -18,7 +18,7 @@ export interface PlacedChunk {
   nodes: string[];
 }
 
-/** Chooses an id and nodes, without writing anything. Errors: ENOSPC, EIO (no chunk server is available). */
+/** Chooses the id and the nodes of a new chunk, without writing anything. Errors: ENOSPC, EIO (no chunk server is available). */
 export function placeChunk({ chunkServers, random }: MasterContext, wish: PlacementWish & { minReplicas?: number }): PlacedChunk {
   const { minReplicas = 1 } = wish;
   const placement = placeReplicas(chunkServers.list(), wish, random);
@@ -123,7 +123,7 @@ export async function discardReplicas(
   if (why) await noteReplicas(tx, why.kind, gone, why.cause);
 }
 
-/** The condition that nobody is writing chunk `c` of file `i`, so that masters manage its replicas. Those of an open random file are managed by its writer. */
+/** SQL condition: no writer is writing chunk `c` of file `i`, so masters manage its replicas. An open random file's writer manages its own. */
 export const SETTLED = sql`(c.state = 'sealed' or (i.kind = 'random' and i.state = 'closed' and c.length > 0))`;
 
 /**

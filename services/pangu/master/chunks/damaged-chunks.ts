@@ -2,8 +2,8 @@ import { type SQL, sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../../../base/database.ts';
 
 /**
- * Chunks that cannot be read, because all of their replicas were found damaged. Their rows are kept: a disk may be repaired, or part of the data
- * may still be readable. The last entry in the ledger tells whether a chunk is in this state.
+ * SQL condition: the chunk cannot be read, because all of its replicas were found damaged. Its rows are kept: a disk may be repaired, or part of the
+ * data may still be readable. The last entry in the ledger tells whether a chunk is in this state.
  */
 export function isDamaged(chunk: SQL): SQL {
   return sql`coalesce((
@@ -12,7 +12,7 @@ export function isDamaged(chunk: SQL): SQL {
   ), false)`;
 }
 
-/** Adds only one entry, however often the damage is found. */
+/** Records in the ledger that all replicas are damaged: only once, however often the damage is found. */
 export async function noteDamaged(db: Database, chunk: string, length: number): Promise<void> {
   await note(
     db,
@@ -33,7 +33,7 @@ export async function noteWhole(db: Database, chunk: string): Promise<void> {
   );
 }
 
-/** Several readers can find the same damage at once. The second one must see the entry of the first. */
+/** Adds a ledger entry under the chunk's lock: if several readers find the same damage at once, the second must see the entry of the first. */
 async function note(db: Database, chunk: string, entry: SQL): Promise<void> {
   await inTransaction(db, async (tx) => {
     await tx.execute(sql`select id from pangu.chunks where id = ${chunk} for update`);

@@ -17,7 +17,7 @@ export interface FrozenReplica extends FoundReplica {
 
 export interface FrozenChunk {
   readonly replicas: FrozenReplica[];
-  /** Nodes that did not answer, or whose disk does not. It is unknown what they have and whether they will come back. */
+  /** Nodes that did not answer, or whose disk failed. It is unknown what they have and whether they will come back. */
   readonly silent: string[];
 }
 

@@ -11,11 +11,11 @@ import type { DeletionHold } from '../../backup-contract.ts';
  * ones see the hold.
  */
 const HOLDS = 'deletion-holds';
-/** An arbitrary number, the same in every master of every version. */
+/** Key of the advisory lock: an arbitrary number, the same in every master of every version. */
 const DELETING = 7_203_684;
 const NOW_MS = sql`(extract(epoch from clock_timestamp()) * 1000)::bigint`;
 
-/** `forMs` 0 ends the hold. @returns all holds */
+/** Sets or renews a hold; `forMs` 0 ends it. @returns all holds */
 export async function holdDeletions(db: Database, holder: string, forMs: number): Promise<DeletionHold[]> {
   await db.execute(sql`
     insert into pangu.settings (name, value) values (${HOLDS}, jsonb_build_object(${holder}::text, ${NOW_MS} + ${forMs}::bigint)::text)

@@ -4,7 +4,7 @@ import type { LedgerKind, LedgerNote } from '../../core/ledger.ts';
 
 const CAUSE_LENGTH_MAX = 500;
 
-/** Call it in the transaction of the change that it describes. */
+/** Adds entries to the ledger of losses and repairs. Call it in the transaction of the change that they describe. */
 export async function noteInLedger(tx: Queryable, notes: readonly LedgerNote[]): Promise<void> {
   if (notes.length === 0) return;
   const written = notes.map(({ cause, ...note }) => ({ ...note, cause: cause?.slice(0, CAUSE_LENGTH_MAX) }));
@@ -14,7 +14,7 @@ export async function noteInLedger(tx: Queryable, notes: readonly LedgerNote[]):
     from jsonb_to_recordset(${JSON.stringify(written)}::jsonb) as note (kind text, chunk text, node text, bytes bigint, cause text)`);
 }
 
-/** The same for replicas, with the length of their chunks. */
+/** Works like `noteInLedger`, with one entry per replica and the length of its chunk as `bytes`. */
 export async function noteReplicas(
   tx: Queryable,
   kind: LedgerKind,

@@ -3,7 +3,7 @@ import { type Queryable, rows } from '../../../base/database.ts';
 import { newId } from '../../../base/ids.ts';
 import type { StorageMark } from '../../core/storage-mark.ts';
 
-/** Access to the table with the parts of this storage (core/storage-mark.ts). */
+/** Access to `pangu.parts`, which has the storage marks of the database, Nuwa, Temporal and the disks (core/storage-mark.ts). */
 const DATABASE = 'database';
 
 const MARK = sql`storage as id, generation, (extract(epoch from at) * 1000)::float8 as "atMs"`;
@@ -24,7 +24,7 @@ export async function databaseMark(db: Queryable): Promise<StorageMark> {
   return databaseMark(db);
 }
 
-/** After this is committed, send the mark to all other parts. */
+/** Increases the database's generation. After this is committed, send the mark to all other parts. */
 export async function raiseGeneration(db: Queryable): Promise<StorageMark> {
   await databaseMark(db);
   const [raised] = await rows<StorageMark>(
@@ -42,7 +42,7 @@ export interface ConfirmedPart {
   claimed: boolean;
 }
 
-/** What the other parts have confirmed, by name. */
+/** The generation that each other part has confirmed, by name. */
 export async function confirmedParts(db: Queryable): Promise<Map<string, ConfirmedPart>> {
   const found = await rows<ConfirmedPart>(db, sql`select name, node, generation, claimed from pangu.parts where name <> ${DATABASE}`);
   return new Map(found.map((part) => [part.name, part]));

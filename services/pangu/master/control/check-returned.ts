@@ -10,15 +10,18 @@ import type { ControlContext } from './context.ts';
 import type { Misfits } from './mark-storage.ts';
 
 /**
- * Checks the replicas of a chunk server that has registered again. Its disk may be empty or put back to a snapshot, and chunks of `random` files may
- * have got a new version meanwhile. Readers refuse such replicas by themselves, but they would count as redundancy until somebody reads them.
+ * Checks the replicas of a chunk server that has registered again. Its disk may be empty or rolled back to a snapshot, and chunks of `random` files
+ * may have a new version by now. Readers refuse such replicas by themselves, but until they are read, they would count as redundancy.
  */
 const PAGE = 2_000;
 /** A page costs its server up to 0.6 s of processor time. */
 const PAGE_PAUSE_MS = 1_000;
 const AT_ONCE = 4;
 
-/** `servers`: the registrations of all servers, if the check found problems. A repair may need one that was away, so it is repeated when they change. */
+/**
+ * The last check of a server. `servers`: the registrations of all servers, set if it found problems. A repair may need a server that was down, so the
+ * check is repeated when they change.
+ */
 interface Check {
   registration: number | undefined;
   servers?: string;

@@ -3,7 +3,7 @@ import type { MasterContext } from '../context.ts';
 
 /** Shared by all tasks of the master that runs the control loop. */
 export interface ControlContext extends MasterContext {
-  /** The name of this master in the fence. */
+  /** This master's name in the fencing row (fence.ts). */
   readonly holder: string;
   /** Aborts when this master loses control or stops. */
   readonly ending: AbortSignal;

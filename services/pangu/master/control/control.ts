@@ -106,7 +106,7 @@ function forget(): void {
   healingMetrics.storageMisfits.reset();
 }
 
-/** While no chunk server is missing, comes or goes, the tables are read only in one of so many rounds. */
+/** While the set of chunk servers is stable and complete, the tables are read only once in this many rounds. */
 const CALM_ROUNDS = 10;
 
 interface Duty {
@@ -206,15 +206,12 @@ async function mendOnce(control: ControlContext, pace: Pace): Promise<{ worked: 
   const claimed = lacking.length > 0 && (await repairClaim(control.db)) !== undefined;
   const { made } = claimed ? { made: 0 } : await mend(control, lacking, pace);
   const trimmed = await trim(control, over);
-  // Repairs are more urgent than this.
+  // Spread replicas over racks only when no repair is pending.
   const parted = lacking.length === 0 ? await moveApart(control, crowded, pace) : 0;
   return { worked: trimmed > 0 || made > 0 || parted > 0, lookMs };
 }
 
-/**
- * Each chunk requires reading a replica, so the time is limited: missing replicas must be looked for in between. @returns the number of removed
- * replicas
- */
+/** Removes surplus replicas for a limited time, because each chunk costs a read and repairs must not wait. @returns the number removed */
 async function trim(control: ControlContext, over: readonly string[]): Promise<number> {
   const untilMs = performance.now() + TRIM_MS;
   let trimmed = 0;

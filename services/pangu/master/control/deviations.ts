@@ -6,21 +6,20 @@ import { HELD_BYTES, SETTLED } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
 /**
- * Finds chunks whose replicas do not match what their files want. Lacking: fewer replicas on servers that are not dead than wanted and possible,
- * and at least one to copy from; ordered by urgency. Over: more replicas than wanted on servers that are up and not draining. Crowded: enough
- * replicas, but in fewer racks than possible.
- * One query finds all of them.
+ * Chunks whose replicas do not match what their files want; one query finds all of them. `lacking`: fewer replicas on servers that are not dead than
+ * wanted and possible, and at least one to copy from; ordered by urgency. `over`: more replicas than wanted on servers that are up and not draining.
+ * `crowded`: enough replicas, but in fewer racks than possible.
  */
 export interface Deviations {
   lacking: (Lacking & { up: number })[];
-  /** The number of all such chunks, not only of those in the list. */
+  /** The total number of under-replicated chunks; `lacking` may list only some. */
   lackingChunks: number;
   lackingBytes: number;
   over: string[];
   crowded: Lacking[];
 }
 
-/** The number of chunks per query. They are chosen at random, so that chunks for which no other rack has space do not block the others. */
+/** Maximum number of crowded chunks per query. They are chosen at random, so that chunks that fit in no other rack do not block the others. */
 const CROWDED_MAX = 200;
 /** A server with less free space accepts no chunks of random files. */
 const RANDOM_ROOM_BYTES = SPARE_SEGMENTS * SEGMENT_BYTES_DEFAULT;
@@ -33,7 +32,7 @@ export async function findDeviations({ db, chunkServers }: MasterContext, limit:
     db,
     sql`
       with server as (select * from jsonb_to_recordset(${JSON.stringify(servers)}::jsonb) as s (node text, rack text, draining boolean)),
-      -- One that is back counts from now on, also before the tables know.
+      -- A server that has registered again is not dead, even if pangu.nodes still says so.
       dead as (select id from pangu.nodes where dead_at is not null and id not in (select node from server)),
       look as (
         select c.id, c.length, ${HELD_BYTES} as held, i.kind, i.replicas as wanted, i.created_at, case when i.kind = 'random' then greatest(c.length, ${RANDOM_ROOM_BYTES}::bigint) else c.length end as room,

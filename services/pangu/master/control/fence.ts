@@ -2,9 +2,9 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 
 /**
- * Ensures that only one master at a time is in control. Nuwa elects it, but a master that was suspended for longer than its session still
- * believes for a while that it is in control. So an elected master writes its name to a row. Each transaction of the control loop first checks
- * this row and locks it until the end of the transaction. So decisions of an old master cannot be applied after a new one has started.
+ * Fencing for the control loop. Nuwa elects one master, but a master that was suspended for longer than its session still believes for a while that
+ * it is in control. So an elected master writes its name to a row. Each transaction of the control loop first checks this row and locks it until the
+ * end of the transaction. So decisions of an old master cannot be applied after a new one has started.
  */
 const CONTROL = 'control';
 
@@ -18,7 +18,7 @@ export async function takeControl(db: Queryable, holder: string): Promise<void> 
     insert into pangu.settings (name, value) values (${CONTROL}, ${holder}) on conflict (name) do update set value = excluded.value`);
 }
 
-/** Throws ControlLost. */
+/** Throws ControlLost unless `holder` is in control, and keeps it so until the end of the transaction. */
 export async function assertControl(tx: Queryable, holder: string): Promise<void> {
   const [row] = await rows<{ value: string }>(tx, sql`select value from pangu.settings where name = ${CONTROL} for share`);
   if (row?.value !== holder) throw new ControlLost(`${row?.value} is in control`);

@@ -1,5 +1,5 @@
 import { createMetrics } from '../../../base/metrics.ts';
 import { PANGU_HEALING_METRICS } from '../../metrics.ts';
 
-/** Each master counts what it does itself. */
+/** Metrics of repair and cleanup. Each master counts only its own work. */
 export const healingMetrics = createMetrics(PANGU_HEALING_METRICS);

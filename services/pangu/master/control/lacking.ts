@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 
-/** The number of missing replicas at the last check of the control loop. Read when workflows are started, and for status displays. */
+/** The `settings` row with the under-replication found by the control loop's last check. Read to start workflows, and for status displays. */
 const LACKING = 'lacking';
 
 export interface LackingSeen {

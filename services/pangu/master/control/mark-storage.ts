@@ -17,7 +17,7 @@ const MARK_TIMEOUT_MS = 10_000;
 /** The share of chunks that must be in the tables, so that a disk without a mark counts as a disk of this storage. */
 const KNOWN_SHARE_MIN = 0.5;
 
-/** Nodes with a disk that does not belong to this storage; `all`: Nuwa does not. */
+/** Parts whose mark does not match the database. `nodes`: nodes with such a disk; `all`: Nuwa's mark does not match, which affects all nodes. */
 export interface Misfits {
   all: boolean;
   nodes: ReadonlySet<string>;

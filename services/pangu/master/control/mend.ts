@@ -9,8 +9,8 @@ import type { Deviations } from './deviations.ts';
 import { healingMetrics } from './healing-metrics.ts';
 
 /**
- * Creates missing replicas, most urgent first. Several are copied in parallel, with a limit per node and a rate limit for all together. What
- * cannot be copied now is left to the next round. `copyReplica` does the actual work; there is no state here.
+ * Re-replicates under-replicated chunks, most urgent first. Several are copied in parallel, with a limit per node and a total rate limit. Chunks that
+ * cannot be copied now are left to the next round. `copyReplica` does the actual work; there is no state here.
  */
 export async function mend(control: ControlContext, lacking: Deviations['lacking'], pace: Pace): Promise<{ made: number; bytes: number }> {
   const { chunkServers, random, ending, log } = control;
@@ -61,7 +61,7 @@ export async function mend(control: ControlContext, lacking: Deviations['lacking
 }
 
 /**
- * Adds entries for chunks with missing replicas for which no server has space. Their writers were told that the data is safe, but not how few
+ * Adds ledger entries for under-replicated chunks for which no server has space. Their writers were told that the data is safe, but not how few
  * replicas there are. One entry per chunk until a replica is created.
  */
 async function noteShort(db: Database, chunks: readonly { chunk: string; length: number; nodes: string[] }[]): Promise<void> {

@@ -75,7 +75,7 @@ async function noteNodes(tx: Queryable, kind: 'nodeDead' | 'nodeBack', nodes: re
   );
 }
 
-/** Adds entries for chunks whose only replicas on servers that are not dead are, or were, on these nodes. */
+/** Adds ledger entries for chunks that became unavailable, or available again, because they have no live replica except on these nodes. */
 async function noteAvailability(tx: Queryable, kind: 'chunkUnavailable' | 'chunkAvailable', nodes: readonly string[]): Promise<void> {
   if (nodes.length === 0) return;
   const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(nodes)}::jsonb))`;

@@ -8,7 +8,7 @@ import { copyAtPace } from './copy-at-pace.ts';
 const MOVES_AT_ONCE = 2;
 
 /**
- * Moves replicas that share a rack to other racks that have space now. When a rack was lost, its replicas were created wherever it was possible.
+ * Moves replicas that share a rack to other racks that have space now. They share one if they were re-created while a rack was down.
  * @returns the number of moved replicas
  */
 export async function moveApart(control: ControlContext, crowded: readonly Lacking[], pace: Pace): Promise<number> {
