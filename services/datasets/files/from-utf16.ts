@@ -1,6 +1,6 @@
 import { textStart } from '../core/text-start.ts';
 
-/** Converts UTF-16 to UTF-8, as Excel and PowerShell write it. Any other text passes as it is. Errors: TypeError, if it is damaged. */
+/** Converts UTF-16, as Excel and PowerShell write it, to UTF-8. Other text passes unchanged. Throws TypeError for invalid UTF-16. */
 export async function* fromUtf16(blocks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   let isFirst = true;

@@ -52,17 +52,17 @@ interface OpenRange {
   position: number;
   /** How much to request when only the end of the last line is missing. */
   beyondBytes: number;
-  /** How a file is compressed that is read as text. */
+  /** The detected compression, for a file that is read as text. */
   packing: Promise<TextPacking | undefined>;
 }
 
-/** A table in UTF-16 is like a packed one: it is read from its beginning, and converted. */
+/** A table in UTF-16 is treated like a compressed one: it is read from its beginning, and converted. */
 type TextPacking = Packing | { kind: 'utf-16' };
 
-/** Where files are that every node reaches through the cluster. */
+/** Clients for the storage that every node reaches through the cluster: Pangu and OSS. */
 export interface Storage {
   readonly pangu: PanguClient;
-  /** Loads what it needs only for jobs that read objects. */
+  /** Loads the OSS client lazily, because only jobs that read objects need it. */
   objects(): Promise<ObjectFiles>;
 }
 
@@ -76,7 +76,7 @@ export class FileInput {
   #splits: { path: string; file: PlannedFiles } | undefined;
   /** Files with fixed-length records whose size was already checked. */
   readonly #checked = new Set<string>();
-  /** How files are packed of which an instance has a part, but not the beginning. */
+  /** Detected compression of files in which an instance's range does not start at offset 0. */
   readonly #packings = new Map<string, Promise<TextPacking | undefined>>();
 
   constructor({ pangu, objects }: Storage, sharedDirectories: readonly string[], format: InputFormat) {
@@ -91,7 +91,7 @@ export class FileInput {
     const { files, versions, instances, leftOut = [] } = planned;
     const ranges = instances[instance];
     if (!ranges) throw new DatasetError('InputNotFound', `the list of splits has no instance ${instance}`);
-    // One log is enough.
+    // Only instance 0 logs the notes about hidden files.
     if (instance === 0) for (const told of leftOut) process.stderr.write(`feitian: ${told}\n`);
     const opening: Promise<OpenRange>[] = [];
     let next = 0;
@@ -167,7 +167,7 @@ export class FileInput {
     this.#checked.add(path);
   }
 
-  /** The first bytes are in what was already requested, unless the range begins later. */
+  /** Detects compression from the file's first bytes. A range at offset 0 has already requested them; others need an extra read. */
   #packingOf({ path, file, reads }: OpenRange, offset: number): Promise<TextPacking | undefined> {
     const look = async (reading: Promise<Uint8Array>): Promise<TextPacking | undefined> => {
       const start = await reading;
@@ -186,7 +186,7 @@ export class FileInput {
     });
     if (packing?.kind === 'other') refusePacked(path, packing);
     if (offset === 0) yield* textPieces(packing ? this.#unpack(range, packing.kind) : this.#read(range), this.#format.kind === 'lines');
-    // A packed file can only be read from its beginning, so the instance that has the beginning reads all of it.
+    // A compressed file can only be read from its beginning, so the instance with offset 0 reads all of it.
     else if (!packing) yield* this.#read(range);
   }
 

@@ -1,4 +1,4 @@
-/** Where the operator `copy` writes. A file has a private path until it is complete and was compared. Then it appears under its name. */
+/** Destinations of the operator `copy`. A file is written to a private staging path, verified, and then renamed to its final name. */
 import { createReadStream } from 'node:fs';
 import { open, rename, rm, utimes } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
@@ -12,20 +12,20 @@ import { type FoundFile, versionOf } from '../../datasets/files-contract.ts';
 type Bytes = AsyncIterable<Uint8Array>;
 
 export interface CopyTarget {
-  /** Undefined if there is none. */
+  /** Returns undefined if the file does not exist. */
   stat(path: string): Promise<FoundFile | undefined>;
   read(file: FoundFile): Bytes;
   /** Writes the private file. */
   write(bytes: Bytes): Promise<void>;
   /** Reads the private file. */
   readPart(): Bytes;
-  /** Gives the private file its name. */
+  /** Renames the private file to `path`. */
   publish(path: string, modifiedAtMs: number): Promise<void>;
   /** Removes the private file, if there is one. */
   discard(): Promise<void>;
 }
 
-/** `part`: the private file. Its directory must be there. When the job has ended it is gone, and an attempt that is late can't write any more. */
+/** `part` is the private file, whose directory must exist. The job removes that directory at its end, so a late attempt can't write. */
 export function panguTarget(pangu: PanguClient, part: string, node: string): CopyTarget {
   return {
     stat: (path) => ifThere(pangu.stat(path)),
@@ -50,7 +50,7 @@ export function panguTarget(pangu: PanguClient, part: string, node: string): Cop
   };
 }
 
-/** `name`: of the private file, which no other attempt of the job has. */
+/** A target in a shared directory. `name` is the private file's name, unique among the job's attempts. */
 export async function sharedTarget(shared: SharedFiles, to: string, runId: string, name: string): Promise<CopyTarget> {
   const part = Buffer.concat([await shared.realPath(partsOf(to, runId)), Buffer.from(`/${name}`)]);
   return {

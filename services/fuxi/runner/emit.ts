@@ -14,7 +14,7 @@ const AWAIT_IT = 'await all work that emits: use "for … of" or Promise.all in 
 
 let output: AttemptOutput;
 let lease: { isValid: boolean } | undefined;
-/** How many attempts have got an `emit`. */
+/** Number of attempts that have been given an `emit`. */
 let attempts = 0;
 /** The first call of a revoked `emit`. The runner is replaced after the failure that this causes. */
 let late: { attempt: number; error: Error } | undefined;
@@ -29,7 +29,7 @@ export function emitTo(next: AttemptOutput): Emit {
   return ownEmit;
 }
 
-/** @returns a reference that lives as long as anything can call the revoked `emit` */
+/** Revokes the current `emit`. @returns a weak reference that stays alive as long as anything can still call it */
 export function revokeEmit(): WeakRef<object> {
   const revoked = lease!;
   revoked.isValid = false;
@@ -51,7 +51,7 @@ export function assertNoLateEmit(): void {
   throw new FuxiError('InvalidJob', `an earlier instance has lost records: ${late.error.message}`, { cause: late.error });
 }
 
-/** Refuses values that would be written as `[object Promise]` or `[object Object]`. @param source begins the message */
+/** Converts a value to text, rejecting what would become `[object Promise]` or `[object Object]`. `source` prefixes the error. */
 export function textOfValue(value: unknown, source: string): string {
   const text = String(value);
   if (typeof value !== 'object' || !/^\[object \w+\]$/.test(text)) return text;

@@ -4,7 +4,7 @@ import { ownPids } from './guard.ts';
 
 /** Number of scans. A process may have started another one just before it was killed. */
 const ROUNDS_MAX = 5;
-/** In this time, pids can't increase so far that they reach the same number again. */
+/** Within this time, pids can't wrap around to the same number. */
 const QUICK_MS = 200;
 
 /**
@@ -23,7 +23,7 @@ export function endLeftovers(commandPid: number, ranMs: number): void {
   }
 }
 
-/** The pids that a command's processes can have. Pids increase, until they begin again at 1. */
+/** The pids that a command's processes may have. Pids increase until they wrap around. */
 function startedSince(commandPid: number, ranMs: number): number[] {
   const newest = Number(read('/proc/loadavg').split(' ')[4]);
   if (ranMs < QUICK_MS && newest >= commandPid) return Array.from({ length: newest - commandPid }, (_, i) => commandPid + 1 + i);
@@ -47,7 +47,7 @@ function read(path: string): string {
   }
 }
 
-/** /proc also has a directory for each thread, which is not in its list. */
+/** /proc also has a directory for each thread, although it does not list them. */
 const isOwnThread = (id: number): boolean => existsSync(`/proc/self/task/${id}`);
 
 function isOurs(stat: string): boolean {

@@ -1,11 +1,12 @@
 /**
  * Starts a command in the root file system of an image.
  *
- * Only root can change the root of a process, and the image's variables are for its own programs: a program of the node that is run by root must never see them, since
- * some of them, such as LD_PRELOAD, load code. So there are two shells. The first is root and makes the mounts. The second is the program's user. When it has started,
- * the first moves both of them into the image (`pivot_root` moves every process that is in the old root). The second then sets the variables, and becomes the program.
+ * Only root can change the root directory of a process, but host programs that run as root must never see the image's environment variables, since
+ * some, such as LD_PRELOAD, load code. So there are two shells. The first runs as root and makes the mounts. The second runs as the program's user.
+ * Once it has started, the first moves both into the image (`pivot_root` moves every process that is in the old root). The second then sets the
+ * variables and execs the program.
  *
- * Opening a pipe with a name waits for the other side, so one pipe tells each of them when the other is ready.
+ * Opening a FIFO blocks until the other end is opened, so one FIFO synchronizes both shells.
  */
 import { join } from 'node:path';
 import type { ImageOfTask } from './messages.ts';
@@ -13,7 +14,7 @@ import type { ImageOfTask } from './messages.ts';
 /** The working directory in an image. */
 export const WORK_IN_IMAGE = '/feitian/work';
 
-/** What every image gets, so that the node's own files can be mounted there. The node's root ends up below a directory that only root can enter. */
+/** Mount points created in every image for the node's own files. The node's root ends up below a directory that only root can enter. */
 export const IMAGE_MOUNTS: { directories: [path: string, mode: number][]; files: string[] } = {
   directories: [
     ['/proc', 0o755],
@@ -43,7 +44,7 @@ done
 { rm "$tmp/entering"; cd "$root" && pivot_root . feitian/node/root && echo entered >&3; } 3> "$tmp/entering" &
 exec setpriv --reuid "$uid" --regid "$uid" --clear-groups --no-new-privs --inh-caps=-all -- sh -c "$become" feitian "$tmp/entering" "$@"`;
 
-/** Where the system looks for programs if the image does not say it. */
+/** The default PATH, for an image that sets none. */
 const PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 export interface ImageEntry {
@@ -53,7 +54,7 @@ export interface ImageEntry {
   tmpDirectory: string;
 }
 
-/** The command that root runs in new namespaces to start this one in the image. */
+/** Wraps a command so that root, in new namespaces, starts it inside the image. */
 export function enterImage([file, ...rest]: readonly string[], { image, uid, workDirectory, tmpDirectory }: ImageEntry): string[] {
   const program = file!.startsWith(`${workDirectory}/`) ? join(WORK_IN_IMAGE, file!.slice(workDirectory.length)) : file!;
   const own = ['TMPDIR=/tmp', `FEITIAN_PROGRAMS_DIR=${WORK_IN_IMAGE}`];

@@ -8,7 +8,7 @@ import type { RunnerServices } from './parts.ts';
 
 const PASSED = ['PATH', 'HOME', 'USER', 'LOGNAME', 'SHELL', 'TZ'];
 
-/** The same locale on every machine: text is UTF-8 and is sorted by its bytes. `LC_ALL` would override both, so it is not set. */
+/** The same locale on every host: text is UTF-8 and is sorted by its bytes. `LC_ALL` would override both, so it is not set. */
 const LOCALE = { LANG: 'C', LC_COLLATE: 'C', LC_CTYPE: UTF8_LOCALE };
 
 export function passedEnvironment(env: NodeJS.ProcessEnv): Record<string, string> {
@@ -20,7 +20,7 @@ export function passedEnvironment(env: NodeJS.ProcessEnv): Record<string, string
   return passed;
 }
 
-/** The date and the parameters. Other names could change the programs that set up the fence, as `LD_PRELOAD` does. */
+/** The date and parameter variables only. Others, such as `LD_PRELOAD`, could subvert the programs that set up the sandbox. */
 export const jobVariables = ({ variables = {} }: AttemptOrder): Record<string, string> =>
   Object.fromEntries(Object.entries(variables).filter(([name]) => /^FEITIAN_(DATE|HOUR|PARAMETER_\w+)$/.test(name)));
 

@@ -6,7 +6,7 @@ import { type FuxiCode, FuxiError } from '../contract.ts';
 /** Bytes of standard error that a failure message includes. */
 export const STDERR_TAIL_BYTES = 4096;
 
-/** Operating-system errors that are caused by the machine's disk or limits, not by the program. */
+/** Operating-system errors that are caused by the host's disk or limits, not by the program. */
 const DISK_CODES = ['ENOSPC', 'EDQUOT', 'EROFS', 'EMFILE', 'ENFILE'];
 
 /**
@@ -24,7 +24,7 @@ export function attemptFailure(error: unknown): FuxiError {
   if (error instanceof FuxiError) return error;
   const code = (error as NodeJS.ErrnoException | undefined)?.code;
   if (code !== undefined && DISK_CODES.includes(code))
-    return new FuxiError('StorageFailed', `this machine: ${messageOf(error)}`, { cause: error });
+    return new FuxiError('StorageFailed', `this host: ${messageOf(error)}`, { cause: error });
   if (error instanceof FeitianError) return storageFailure(error, 'continue');
   return new FuxiError('ProgramFailed', `${messageOf(error)}${placeOf(error)}`, { cause: error });
 }

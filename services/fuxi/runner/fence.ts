@@ -2,20 +2,20 @@ import type { SpawnOptions } from 'node:child_process';
 import { enterImage } from './enter-image.ts';
 import type { ImageOfTask, RunnerFence } from './messages.ts';
 
-/** Starts a command in namespaces of its own. They end with it. */
+/** Command prefix that starts a command in new namespaces, which end when it exits. */
 export const NAMESPACES = ['unshare', '--mount', '--pid', '--ipc', '--fork', '--kill-child', '--mount-proc'];
 
 /**
- * Runs as root in these namespaces: gives the command a /tmp of its own, and starts it as its user. The command's directory is open already, so it can be below
- * the old /tmp.
+ * Script that runs as root in these namespaces: mounts a private /tmp, and starts the command as its user. The working directory is already open, so
+ * it can be below the old /tmp.
  */
 const ENTER = `tmp=$0 uid=$1; shift
 mount --bind "$tmp" /tmp && exec setpriv --reuid "$uid" --regid "$uid" --clear-groups --no-new-privs --inh-caps=-all -- "$@"`;
 
-/** What a command gets of its container, inside a fence. */
+/** The directories and network access that a sandboxed command gets. */
 export interface FencedPlace {
   workDirectory: string;
-  /** Becomes its /tmp. */
+  /** Mounted as the command's /tmp. */
   tmpDirectory: string;
   image?: ImageOfTask | undefined;
   network?: false | undefined;
@@ -27,7 +27,7 @@ export interface FencedCommand {
   env: Record<string, string>;
 }
 
-/** How a command is started inside the fence. */
+/** Returns the command line and the spawn options that start a command inside the sandbox. */
 export function fenced(command: readonly string[], { uid, hasNamespaces }: RunnerFence, place: FencedPlace): FencedCommand {
   if (!hasNamespaces) return { command: [...command], options: { uid, gid: uid }, env: {} };
   const { image, network, tmpDirectory } = place;
@@ -36,7 +36,7 @@ export function fenced(command: readonly string[], { uid, hasNamespaces }: Runne
   return { command: [...namespaces, ...entered], options: {}, env: { TMPDIR: '/tmp' } };
 }
 
-/** This process belongs to that user from now on. */
+/** Permanently drops this process's privileges to the sandbox user. */
 export function becomeUser({ uid }: RunnerFence): void {
   if (process.getuid?.() === uid) return;
   process.setgroups?.([]);

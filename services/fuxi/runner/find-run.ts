@@ -1,11 +1,11 @@
-/** Finds what one reader needs in the output file of a source instance: a partition, or a range of keys. */
+/** Locates the part of a source instance's output file that one reader needs: a partition, or a range of keys. */
 import type { FileStat, PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
 import type { KeyRange } from '../core/key-ranges.ts';
 import { decodeSamples, partAround, positionOf, type SampledRun } from '../core/sampled-file.ts';
 import { decodeTail, entryPosition, type Run } from '../core/shuffle-file.ts';
 
-/** Contains the footer, and the index entry of any of 2,700 partitions, or most samples of keys. */
+/** Size of the first read from the end of a file. Covers the footer, and an index of 2,700 partitions or most lists of key samples. */
 const TAIL_BYTES = 64 << 10;
 
 export interface Place {

@@ -2,7 +2,10 @@ import { lstatSync, readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** The files of a container before its first attempt. Each attempt starts with the same ones. Looking is synchronous, because short attempts take less time than a wait. */
+/**
+ * Records the files of a container before its first attempt, so that each attempt starts with the same ones. The checks are synchronous, because
+ * asynchronous I/O would take longer than a short attempt.
+ */
 export class GivenFiles {
   readonly #work: string;
   readonly #tmp: string;
@@ -15,8 +18,8 @@ export class GivenFiles {
   }
 
   /**
-   * Removes what an attempt left.
-   * @returns false if the attempt removed or changed files that it was given.
+   * Removes the files that an attempt left behind.
+   * @returns false if the attempt removed or changed any of the initial files.
    */
   async restore(): Promise<boolean> {
     try {

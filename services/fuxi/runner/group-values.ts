@@ -10,7 +10,7 @@ export class GroupValues implements Values, Iterator<Buffer> {
     this.#open = groups;
   }
 
-  /** Call it before the next key, whose values a late reader would take. */
+  /** Call before moving to the next key, so that a late reader can't consume that key's values. */
   close(): void {
     this.#open = undefined;
   }

@@ -3,17 +3,17 @@ import { GroupValues } from './group-values.ts';
 import { CutRecord } from './run-module.ts';
 import { forgetEarlierBytes, watchGlobals } from './shared-globals.ts';
 
-/** This runner must not run the attempt. Nothing of its program has run, and Tubo gives it to a new one. */
+/** Thrown before any of the program has run if this runner must not run the attempt. Tubo then gives it to a new runner. */
 export class NeedsNewRunner extends Error {}
 
-/** What a runner has run so far, and so what it may run next. See plain-module.ts. */
+/** Tracks what a runner process has run, which determines whether it can be reused for another task. See plain-module.ts. */
 export class RunnerHistory {
-  /** Whether it has run another task before the present one. */
+  /** Whether the runner has run another task before the current one. */
   isUsed = false;
-  /** Whether it must run no other task after the present one. */
+  /** Whether the runner must not be reused after the current task. */
   isSpent = false;
   #hasBegun = false;
-  /** Set once it has loaded a plain module. */
+  /** Set once the runner has loaded a plain module. */
   #areGlobalsUnchanged: (() => boolean) | undefined;
 
   /** Errors: NeedsNewRunner. */
@@ -22,7 +22,7 @@ export class RunnerHistory {
     [this.isUsed, this.#hasBegun] = [this.#hasBegun, true];
   }
 
-  /** Call it before the module is loaded. Errors: NeedsNewRunner. */
+  /** Call before a module is loaded. Errors: NeedsNewRunner. */
   takeModule(kind: 'plain' | 'other'): void {
     if (kind === 'other' && this.isUsed) throw new NeedsNewRunner();
     if (kind === 'other') this.isSpent = true;

@@ -7,7 +7,7 @@ export class RunnerIdentity implements Identity {
   version = 0;
   #now: Identity | undefined;
   #token: string | undefined;
-  /** The key of the last attempt. The next one often has the same. */
+  /** The parsed key of the last attempt, cached because the next attempt often has the same. */
   #key: { pem: string; keyPair: ReturnType<typeof parsePrivateKey> } | undefined;
 
   take({ key, token }: AttemptIdentity): void {

@@ -1,5 +1,5 @@
 /**
- * `import()` as Node does it, of a package or a URL. It has a file that is never compiled with the others: V8 cannot import from code that it takes out of its cache
- * (infra/bin/start.cjs).
+ * Node's native `import()`, for a package or a URL. It is in a separate file that is never bundled, because V8 cannot run `import()` in code that it
+ * loads from its code cache (infra/bin/start.cjs).
  */
 exports.importModule = (specifier) => import(specifier);

@@ -16,10 +16,10 @@ import { findPartition, findRange, type Place, readSamples, readWhole } from './
 import { readBytesOf, ScratchFile } from './local-runs.ts';
 import { readSources, type Source } from './read-sources.ts';
 
-/** Limit for one read. The retry may find another replica. */
+/** Timeout for one read. The retry may find another replica. */
 const PATIENCE_MS = 1_500;
 const FETCH_BYTES = 1 << 20;
-/** Samples of keys that an instance holds in memory to choose the ranges, at least one for each source. */
+/** Number of key samples that an instance holds in memory to choose the ranges, with at least one per source. */
 const SAMPLES_MAX = 200_000;
 
 type ShuffleInput = Extract<TaskInput, { kind: 'shuffle' }>;
@@ -32,7 +32,7 @@ export interface FetchedPart {
 interface SpaceOptions {
   memoryBytes: number;
   scratch: string;
-  /** Not for modules, which can keep the values that they get. */
+  /** Use pooled buffers. Not for modules, which may keep references to the values that they get. */
   reuseMemory: boolean;
 }
 
@@ -65,7 +65,7 @@ export async function fetchPart(pangu: PanguClient, input: ShuffleInput, instanc
   }
 }
 
-/** The instances whose output this instance reads. */
+/** Lists the source instances whose output the instance `reader` reads. */
 export function listSources({ task, directory, winners, by }: ShuffleSource, reader: number): (Source & Pick<ShuffleSource, 'by'>)[] {
   const instances = by === 'one-to-one' ? [reader] : Array.from({ length: winners.instances }, (_, instance) => instance);
   return instances.map((instance) => ({
@@ -115,7 +115,7 @@ async function fetchRun(file: PanguFile, { offset, length }: Place, space: Space
   return { in: 'file', offset: inFile, length };
 }
 
-/** Storage for fetched runs: memory until the share is used up, then one local file. A place that was taken for a read that failed stays empty. */
+/** Storage for fetched runs: memory until the share is used up, then one local file. Space reserved for a failed read stays unused. */
 class Space {
   readonly #options: SpaceOptions;
   #memory: Uint8Array | undefined;
@@ -127,7 +127,7 @@ class Space {
     this.#options = options;
   }
 
-  /** One piece, because copying is faster when many records come from the same buffer. The system provides only the pages that are used. */
+  /** A single buffer, because copying is faster when many records come from the same one. The OS commits only the pages in use. */
   get memory(): Uint8Array {
     const { memoryBytes, reuseMemory } = this.#options;
     this.#memory ??= (reuseMemory ? borrow : allocate)(Math.floor(memoryBytes));

@@ -16,7 +16,7 @@ const INPUTS = { files: 'files to read', shuffle: 'a shuffle to read', none: 'no
 
 export type LoadedProgram = Partial<MapProgram & ReduceProgram & SourceProgram>;
 
-/** `module`: `<file>#<export>`. `variables`: of the job. Errors: ProgramNotFound, ProgramFailed, NeedsNewRunner. */
+/** `module`: `<file>#<export>`. `variables`: the job's environment variables. Errors: ProgramNotFound, ProgramFailed, NeedsNewRunner. */
 export async function loadModule(
   module: string,
   input: TaskInput['kind'],
@@ -69,7 +69,7 @@ async function importAny(
   Object.assign(process.env, variables);
   const url = pathToFileURL(await loadable(file, places.fetched)).href;
   const exports = await callModule(() => importModule(url));
-  // Only now, because the TypeScript loader keeps a cache in the machine's own TMPDIR, which all containers share.
+  // Set only after the import, because the TypeScript loader caches in the host's TMPDIR, which all containers share.
   process.env.TMPDIR = tmpDirectory;
   return exports;
 }

@@ -74,6 +74,6 @@ function guard<T>(use: () => T): T {
   try {
     return use();
   } catch (error) {
-    throw new FuxiError('StorageFailed', `scratch space of this machine: ${(error as Error).message}`, { cause: error });
+    throw new FuxiError('StorageFailed', `scratch space of this host: ${(error as Error).message}`, { cause: error });
   }
 }

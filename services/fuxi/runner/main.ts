@@ -43,7 +43,7 @@ const environment = fromEnvironment(process.env);
 let present: { order: AttemptOrder; log: AttemptLog; startedAtMs: number } | undefined;
 let services: RunnerServices | undefined;
 let given: GivenFiles | undefined;
-/** What the services know of inputs is true for one task only. */
+/** The task that `services` was created for. Its cached input metadata is valid for that task only. */
 let servedTask: string | undefined;
 let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;
@@ -113,7 +113,7 @@ async function speakFor(given: AttemptIdentity): Promise<void> {
   identity.take(given);
 }
 
-/** Tubo has the certificate renewed and replaces the files. The keeper then reads them again. */
+/** Enables TLS with the host's certificate. Tubo renews the certificate and replaces the files, and the keeper reloads them. */
 async function speakTls(files: NonNullable<RunnerEnvironment['tls']>): Promise<void> {
   if (certified) return;
   const [{ useMachineTls }, { openCertificateKeeper }] = await Promise.all([

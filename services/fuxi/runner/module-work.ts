@@ -1,6 +1,6 @@
 /**
- * Tracks the asynchronous work that a module has started: timers, sockets, processes, file operations and calls of native addons. Work is *pending* if it
- * would keep a Node process of its own from exiting. The runner's own I/O is told apart by its async context.
+ * Tracks the asynchronous work that a module has started: timers, sockets, processes, file operations and calls of native addons. Work is *pending*
+ * if it would keep a standalone Node process from exiting. The async context distinguishes it from the runner's own I/O.
  */
 import * as asyncHooks from 'node:async_hooks';
 
@@ -21,7 +21,7 @@ interface Resource {
 interface Work {
   type: string;
   resource: WeakRef<Resource>;
-  /** `request`: it ends with its first callback. */
+  /** A `request` ends with its first callback; a `handle` can fire many times. */
   kind: 'handle' | 'request';
 }
 
@@ -40,7 +40,7 @@ export function callModule<T>(call: () => T): T {
   return inModule.run(true, call);
 }
 
-/** Calls code of the runner on behalf of a module. */
+/** Calls code of the runner on behalf of a module, without tracking its work. */
 export const callRunner = <T>(call: () => T): T => (hook ? inModule.run(false, call) : call());
 
 /** Node's names for the types of pending work, such as `Timeout` or `TCPWRAP`. */

@@ -29,7 +29,7 @@ export abstract class BlockOutput implements AttemptOutput {
     return this.#queue.length > 0;
   }
 
-  /** Begins a new block, with room for at least `length` bytes. */
+  /** Starts a new block of at least `length` bytes. */
   protected makeRoom(length: number): void {
     if (this.used > 0) this.#queue.push(this.block.subarray(0, this.used));
     this.block = allocate(Math.max(BLOCK_BYTES, length));
@@ -44,7 +44,7 @@ export abstract class BlockOutput implements AttemptOutput {
     }
   }
 
-  /** What follows the records in the file. */
+  /** Bytes to append after the last record, if any. */
   protected tail(_recordBytes: number): Uint8Array | undefined {
     return undefined;
   }

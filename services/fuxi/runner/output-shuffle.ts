@@ -23,7 +23,7 @@ export interface ShuffleOutputOptions {
   partitions: number;
   /** Memory for records that wait to be sorted. */
   memoryBytes: number;
-  /** Not for modules, whose `combine` can keep the values that it gets. */
+  /** Use pooled buffers. Not for modules, whose `combine` may keep references to the values that it gets. */
   reuseMemory?: boolean;
   /** Directory for spills. */
   scratch: string;

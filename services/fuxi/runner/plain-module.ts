@@ -1,8 +1,10 @@
 /**
- * A *plain* module imports nothing, and of the globals uses only JavaScript's own, `Buffer`, `console` and `process.env`. It can start nothing that outlives its
- * task. So it needs no runner of its own, which would cost more than most small tasks: it is compiled into a function, and each task calls that anew.
+ * A *plain* module imports nothing, and uses no globals except JavaScript's built-ins, `Buffer`, `console` and `process.env`. It can start nothing
+ * that outlives its task. So it needs no dedicated runner, which would cost more than most small tasks: it is compiled into a function, which is
+ * called afresh for each task.
  *
- * This keeps jobs apart that mean no harm. It is no fence, so a runner that has loaded a module serves only one user, and inside a fence only one task.
+ * This isolates only well-behaved jobs from each other. It is not a sandbox, so a runner that has loaded a module serves only one user, and inside a
+ * sandbox only one task.
  */
 import { Console } from 'node:console';
 import { createHash } from 'node:crypto';
@@ -15,19 +17,19 @@ import { compiler } from './without-types.ts';
 type Exports = Record<string, unknown>;
 export type PlainModule = (env: NodeJS.ProcessEnv) => Exports;
 
-/** Stands in the compiled code for each global that a plain module must not use. */
+/** Replaces each forbidden global in the compiled code, so that its use can be detected. */
 const OTHER_GLOBAL = '__feitianOtherGlobal';
 /** Setting `TZ` changes the time zone of the process. A false match, such as in a string, only costs speed. */
 const NEEDS_MORE = new RegExp(`${OTHER_GLOBAL}|\\b(import|require)\\(|\\bTZ\\b`);
 const NOT_GLOBAL = ['require', 'module', 'exports', '__filename', '__dirname', 'import.meta'];
-/** Compiled code is never freed. */
+/** Limits on what is compiled, because compiled code is never freed. */
 const SOURCE_LENGTH_MAX = 256 * 1024;
 const MODULES_MAX = 100;
 
-/** By the hash of their file name and source. */
+/** Compiled modules, by the hash of their file name and source. */
 const known = new Map<string, PlainModule | undefined>();
 
-/** @returns undefined for all other modules, and for those with errors, because the loader reports these better */
+/** Compiles a plain module. Returns undefined if the module is not plain, or has errors, which the normal loader reports better. */
 export async function compilePlain(file: string, directory: string): Promise<PlainModule | undefined> {
   if (!/\.m?[jt]s$/.test(file)) return undefined;
   const source = await readFile(file, 'utf8');
