@@ -193,7 +193,7 @@ export interface CallContext {
   readonly priority: Priority;
   /** W3C traceparent of the caller. Pass it on to calls made on its behalf. */
   readonly trace?: string;
-  /** The caller. `NOBODY` (guard.ts) if the server has no guard, or if the method is open and the call has no identity. */
+  /** The caller. `NOBODY` (guard-contract.ts) if the server has no guard, or if the method is open and the call has no identity. */
   readonly caller: Caller;
 }
 

@@ -155,7 +155,7 @@ export class ServerConnection implements ChannelEvents {
       if (cause === 'unknown') return this.#refuseUnknown(id, number, bytes);
       return this.#refuse(id, 'Overloaded', frameOverload(this.#shared, bytes), { retryAfterMs: this.#shared.retryAfterMs });
     }
-    if (kind !== FRAME_KINDS.data) return this.violated(`a frame of kind ${kind} and ${bytes} bytes, which nobody keeps`);
+    if (kind !== FRAME_KINDS.data) return this.violated(`a frame of kind ${kind} and ${bytes} bytes had to be dropped`);
     const call = this.#calls.get(id);
     if (call instanceof ServerStream) this.#failEarly(call, new KuafuError('Unavailable', frameOverload(this.#shared, bytes)));
     else if (this.#callers?.withdraw(id))
@@ -164,7 +164,7 @@ export class ServerConnection implements ChannelEvents {
 
   /** Checks whether an incomplete frame still makes progress. */
   checkFrame(): void {
-    if (this.#frameWatch.look()) this.violated('a frame that does not go on');
+    if (this.#frameWatch.look()) this.violated('an incomplete frame has stalled');
   }
 
   roomy(): void {
@@ -212,7 +212,7 @@ export class ServerConnection implements ChannelEvents {
 
   #refuseUnknown(id: number, slot: number, bytes: number): void {
     const failure = this.#callers?.failureOf(slot);
-    const reason = `${failure?.reason ?? 'no identity came with the call'}: nobody may send ${bytes} bytes`;
+    const reason = `${failure?.reason ?? 'no identity came with the call'}: an unauthenticated caller may not send ${bytes} bytes`;
     this.#shared.admission!.refusedUnread(reason);
     this.#refuse(id, 'Unauthenticated', reason, failure?.details);
   }
@@ -229,7 +229,7 @@ export class ServerConnection implements ChannelEvents {
     const shared = this.#shared;
     const { id } = frame;
     if (id === 0) return this.violated('a request without an id');
-    if (frame.number !== 0 && !this.#callers) return this.violated('a request as somebody, to a server that asked for nobody');
+    if (frame.number !== 0 && !this.#callers) return this.violated('a request with credentials, to a server that asked for none');
     if (this.#calls.has(id) || this.#callers?.isWaiting(id)) {
       // On a network that duplicates frames, the same call may arrive twice while it runs. It must run once.
       if (this.#channel.doubles) return;

@@ -107,7 +107,7 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
   handleEnd(number: number): Fault {
     if (this.#over) return undefined;
     const place = this.#order.stepEnd(number);
-    if (place === 'late') return `an end after another number of messages than came`;
+    if (place === 'late') return 'the end frame has the wrong message count';
     if (place === 'gap') return this.#lost();
     if (place === 'next') for (const waiting of this.#waiting.splice(0)) waiting.resolve({ done: true, value: undefined });
     return undefined;

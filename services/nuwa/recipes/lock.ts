@@ -15,8 +15,8 @@ import { childrenOf, makePlace, orAbort, type RecipeContext, removeOwn, untilDel
  * again, because the node before it may belong to a waiter that gave up. The order is that of `createRevision`, which is the same for all and
  * never repeated.
  *
- * Fencing: a session only shows that the holder was alive a moment ago. A process that is suspended (by a long garbage collection, or with its
- * whole machine) continues afterwards as if no time had passed, while another client holds the lock. No lock service can prevent that alone
+ * Fencing: a session only shows that the holder was alive recently. A process that is suspended (by a long garbage collection, or with its
+ * whole VM) continues afterwards as if no time had passed, while another client holds the lock. No lock service can prevent that alone
  * (Kleppmann, "How to do distributed locking", 2016); the protected resource must help. So each holder has a token, the `createRevision` of its
  * node, which grows with each exclusive grant, and the resource rejects tokens lower than the highest it has seen. This is Chubby's sequencer
  * (Burrows, "The Chubby lock service for loosely-coupled distributed systems", 2006, section 2.4). Shared holders do not exclude each other, so

@@ -112,9 +112,9 @@ export class DoorWatches {
           if (!packet) packets.set(type, (packet = notificationOf(type, aboutParent ? parentPath(event.path) : event.path)));
           if (ONE_SHOT.has(watcher.kind)) watcher.owner.remove(watcher.kind, watcher.path);
           // A client that watches both a node and its children gets only one event for its deletion.
-          const told = aboutParent ? 'toldParent' : 'told';
-          if (watcher.owner[told] === fire) continue;
-          watcher.owner[told] = fire;
+          const last = aboutParent ? 'lastParentEvent' : 'lastNodeEvent';
+          if (watcher.owner[last] === fire) continue;
+          watcher.owner[last] = fire;
           watcher.owner.connection.notify(packet);
         }
       }
@@ -126,8 +126,8 @@ export class DoorWatches {
 export class ConnectionWatches {
   readonly connection: Notified;
   /** Sequence number of the last change that the connection was notified of, as an event of the node and as one of its parent. */
-  told = 0;
-  toldParent = 0;
+  lastNodeEvent = 0;
+  lastParentEvent = 0;
   readonly #door: DoorWatches;
   readonly #removals = new Map<string, () => void>();
   #pathBytes = 0;
