@@ -45,6 +45,7 @@ import { usage } from './ops/usage.ts';
 import { randomHandlers } from './random-handlers.ts';
 import { quotaRefusal } from './tree/quotas.ts';
 
+/** Maps each RPC method of a master to its operation, with permission checks, chunk tickets and translation of Postgres errors. */
 export function masterHandlers(context: MasterContext): ServiceHandlers<MasterContract> {
   const whilePostgres = unavailableWhile(isDatabaseAway, 'Postgres');
   const guard = <Request, Reply>(work: (request: Request) => Promise<Reply>) =>
@@ -55,7 +56,7 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     );
   const handle = <Request, Reply>(op: (context: MasterContext, request: Request) => Promise<Reply>) =>
     guard((request: Request) => op(context, request));
-  /** The same, with the caller's name as the owner of new files. */
+  /** Works like `handle`, and passes the caller's name as the owner of new files. */
   const handleAs =
     <Request, Reply>(op: (context: MasterContext, request: Request, owner: string) => Promise<Reply>) =>
     (request: Request, { caller }: CallContext) =>

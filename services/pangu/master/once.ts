@@ -1,13 +1,13 @@
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 
-/** Much longer than a client retries after a lost reply. */
+/** How long request ids are kept: much longer than a client retries after a lost reply. */
 export const REQUEST_KEEP_MS = 10 * 60_000;
 
 /**
- * Runs the transaction of a request, unless a request with this id was already executed. Then nothing is done, which is right for a client that
- * repeats its call after a lost reply. The id is stored in the same transaction, so either both are committed or neither. A second attempt during
- * the first waits at the unique key of the id.
+ * Makes a request idempotent: runs its transaction unless a request with this id was already executed, as when a client retries after a lost reply.
+ * The id is stored in the same transaction, so either both are committed or neither. A second attempt during the first waits at the unique key of the
+ * id.
  * @returns the result of `work` if this attempt was committed
  */
 export function once<T>(db: Database, requestId: string, keepMs: number, work: (tx: Queryable) => Promise<T>): Promise<T | undefined> {

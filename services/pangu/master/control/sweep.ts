@@ -13,16 +13,15 @@ import { healingMetrics } from './healing-metrics.ts';
 import type { Misfits } from './mark-storage.ts';
 
 /**
- * Compares the chunk files on the disks with the tables, server by server.
+ * The sweep compares the chunk files on the disks with the tables, server by server.
  *
- * Rows are written before chunk files are created, and deleted after them (tables.ts, invariant 7). So a file that is in no row of `replicas`,
- * `copies` or `garbage` is unknown: either a delayed request created it, or the tables do not belong to the disk. Such files are not deleted:
+ * Rows are written before chunk files are created, and deleted after them (tables.ts, invariant 7). So a file without a row in `replicas`, `copies`
+ * or `garbage` is unknown: either a delayed request created it, or the tables do not belong to the disk. Such files are not deleted:
  *
- *   the disk does not belong to   files are not checked at all (mark-storage.ts)
- *     this database
- *   many files are unknown        all are left alone, and there is an alert; `feitian fs adopt` restores files
- *   its chunk is in the tables    it may be needed, so it becomes a spare: background/spares.ts compares it with the other replicas
- *   otherwise                     after the grace time it is moved to the quarantine of its disk for some days
+ * - If the disk does not belong to this database, its files are not checked at all (mark-storage.ts).
+ * - If many files are unknown, all are left alone and an alert fires; `feitian fs adopt` restores them.
+ * - If the file's chunk is in the tables, the file may be needed and becomes a spare (background/spares.ts).
+ * - Otherwise, after the grace time, the file is moved to the quarantine of its disk for some days.
  *
  * A replica that is sealed, or belongs to a log with records, is lost if it has no file. Its server is asked once more before it is dropped.
  */
@@ -35,7 +34,7 @@ const CHUNK_ID = /^[0-9a-z-]{1,64}$/;
 /** When a file was first seen as unknown, by `<node>/<chunk>`, in monotonic ms. */
 export type Suspects = Map<string, number>;
 
-/** `misfits`: parts to which the tables do not belong. */
+/** `mismatches`: parts of the storage that do not belong to this database, which are skipped. */
 export async function sweep(control: ControlContext, suspects: Suspects, misfits: Misfits): Promise<{ orphans: number; lost: number }> {
   const total = { orphans: 0, lost: 0 };
   const seen = new Set<string>();
@@ -54,7 +53,7 @@ export async function sweep(control: ControlContext, suspects: Suspects, misfits
   return total;
 }
 
-/** `unknown`: files that are in no row now and were in none at the previous check; `files`: their total number. */
+/** Compares one server. `unknown`: chunk files without a row, both now and at the previous sweep; `files`: the number of all its chunk files. */
 async function compare(
   control: ControlContext,
   node: string,
@@ -117,7 +116,7 @@ async function settleUnknown(
   return old.length;
 }
 
-/** `named`: the files that are in a row; `sealed`: replicas in the same range of ids that must have a file. */
+/** `named`: the files that have a row; `sealed`: replicas in the same range of ids that must have a file. */
 async function readRows(
   { db }: ControlContext,
   node: string,
@@ -142,8 +141,8 @@ async function readRows(
 }
 
 /**
- * Turns files whose chunk is in the tables into spares. @returns the others: their chunk is in no table, their file was removed, or it is a
- * random file, for which nobody can tell which replica is newer
+ * Turns files whose chunk is in the tables into spares. @returns the others: their chunk has no row, their file was removed, or it is a random file,
+ * for which it is unknown which replica is newer
  */
 async function noteUnknown(
   tx: Parameters<typeof noteInLedger>[0],

@@ -17,8 +17,7 @@ interface Replicas {
 }
 
 /**
- * Removes surplus replicas of a chunk from its list, based on its current state. First verifies one of the remaining ones, because they may be
- * damaged without anybody having noticed.
+ * Removes surplus replicas of a chunk, based on its current state. First verifies one of the remaining ones, which may have undetected damage.
  * @returns the number of removed replicas
  */
 export async function trimChunk(control: ControlContext, chunk: string): Promise<number> {
@@ -49,7 +48,7 @@ export async function trimChunk(control: ControlContext, chunk: string): Promise
   return gone ? surplus.length : 0;
 }
 
-/** Only current replicas stand for the surplus ones. */
+/** Only replicas with the current version count when the surplus is determined. */
 async function trimRandomChunk(control: ControlContext, chunk: string): Promise<number> {
   const { row, current } = await repairReplicas(control, chunk);
   const { version, nodes, epoch, open, wanted } = row;
@@ -75,7 +74,7 @@ function surplusOf({ chunkServers }: ControlContext, { nodes, wanted }: Pick<Rep
   );
 }
 
-/** Reports a damaged replica; the next call then chooses the remaining ones without it. */
+/** Whether one of these replicas is valid. Stops at a damaged one and reports it, so that the next trim does not choose to keep it. */
 async function isOneWhole(control: ControlContext, { chunk, length, nodes }: Omit<Replicas, 'wanted'>): Promise<boolean> {
   for (const node of nodes) {
     const verdict = await judgeReplica(control, chunk, node, length);

@@ -9,11 +9,11 @@ import type { Inode } from '../tree/inodes.ts';
  * A writing client has an ephemeral entry in Nuwa, which exists as long as its session. The file's row has the id of this entry (`writer`) and a
  * fencing token that increases with each new writer and each recovery (`epoch`). A writer sends its epoch with every request to a master, which
  * checks it in the transaction of the request; another epoch in the row means ESTALE. So clocks do not matter: a writer that was suspended for an
- * hour can continue if nobody has taken its lease, and one whose file was just taken cannot. Its late writes to chunk servers are refused,
- * because the chunks were sealed before anybody else could write (recover-file.ts).
+ * hour can continue if its lease was not taken over, and one whose file was just taken cannot. Its late writes to chunk servers are refused, because
+ * the chunks were sealed before another writer could start (recover-file.ts).
  */
 export interface Writers {
-  /** Returns true only if Nuwa has just confirmed it. Throws if Nuwa cannot be reached. */
+  /** Whether the writer's session has ended. True only if Nuwa has just confirmed it. Throws if Nuwa cannot be reached. */
   isGone(writer: string): Promise<boolean>;
 }
 
@@ -23,7 +23,7 @@ export interface Writers {
  */
 export const NO_WRITER = 'nobody';
 
-/** Call it with the inode's row locked. Errors: ESTALE. */
+/** Refuses a writer that has lost its lease. Call it with the inode's row locked. Errors: ESTALE. */
 export function assertEpoch(inode: { epoch: number }, epoch: number | undefined): void {
   if (epoch === undefined || inode.epoch === epoch) return;
   throw new PanguError('ESTALE', `the writer with epoch ${epoch} has lost the file, which now has epoch ${inode.epoch}`);

@@ -45,7 +45,7 @@ export async function insertFiles(db: Database, files: readonly NewFile[], onCon
   return new Set(made.map(({ id }) => id));
 }
 
-/** The reply to the caller. */
+/** The reply to `create`. */
 export function createdOf(context: MasterContext, { chunk, nodes, chunkBytes }: NewFile): Created {
   return { chunk, index: 0, replicas: nodes.map((node) => toReplica(context, node)), epoch: 1, chunkBytes };
 }

@@ -23,26 +23,24 @@ import {
 /**
  * Closes a file whose writer has failed, so that it can be read completely and written again.
  *
- *   1. claim    one transaction: `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden file is
- *      removed at
- *               once, because only its writer knew it
- *   2. freeze   open chunks are sealed at their current length, on every replica that answers. An append needs all replicas, so none is
- *      acknowledged from now on
- *   3. plan     core/recovery.ts determines the file from the lengths of the replicas, which do not change any more
- *   4. seal     longer replicas are truncated to the planned length
- *   5. record   one transaction, if the epoch is unchanged: chunks, replicas, state `closed`, no writer
+ * 1. Claim, in one transaction: `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden file is removed
+ *    at once, because only its writer knew it.
+ * 2. Freeze: seal open chunks at their current length on every replica that answers. An append needs all replicas, so no more are acknowledged.
+ * 3. Plan: core/recovery.ts determines the file from the lengths of the replicas, which do not change any more.
+ * 4. Seal: longer replicas are truncated to the planned length.
+ * 5. Record, in one transaction and if the epoch is unchanged: chunks, replicas, state `closed`, no writer.
  *
- * Every step can be repeated. If a master fails during this, its claim expires. The next master starts again with a higher epoch. As long as
- * nothing was recorded, it finds the same chunks, or shorter ones.
+ * Every step can be repeated. If a master fails during this, its claim expires. The next master starts again with a higher epoch. As long as nothing
+ * was recorded, it finds the same chunks, or shorter ones.
  */
-/** Time from claim to record, including servers that do not answer. */
+/** Duration of a claim: enough for all steps, including timeouts of servers that do not answer. */
 const CLAIM_MS = 20_000;
 
 /** `complete`: every replica of every open chunk has reported its length. */
 interface Found {
   chunks: FoundChunk[];
   complete: boolean;
-  /** Open chunks with data of which fewer than `minReplicas` have answered, while another server may still come back. */
+  /** Non-empty open chunks for which fewer than `minReplicas` replicas answered, while another server may still come back. */
   short: string[];
 }
 
@@ -118,7 +116,7 @@ async function freezeAll(context: MasterContext, file: ClaimedFile): Promise<Fou
   return { chunks: found, complete, short };
 }
 
-/** Replicas that cannot be truncated no longer count. */
+/** Truncates the replicas of a kept chunk to the planned length, and drops those where that fails. */
 async function sealKept(context: MasterContext, kept: RecoveredChunk): Promise<RecoveredChunk> {
   if (!kept.nodes) return kept;
   const failed = await sealAt(context, kept.chunk, kept.length, kept.nodes);

@@ -12,7 +12,7 @@ import { NO_WRITER } from './lease.ts';
  */
 export type RecoveryOutcome = 'closed' | 'removed' | 'moved' | 'underway' | 'missing';
 
-/** The writer or epoch with which the file was seen. If it has changed, there is nothing to do (`moved`). */
+/** The writer or epoch that the caller expects the file to have. If it has changed, there is nothing to do (outcome `moved`). */
 export interface SeenWith {
   writer?: string | null;
   epoch?: number;

@@ -8,17 +8,17 @@ import { find, INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { busy, NO_WRITER, takeLease } from './lease.ts';
 import { isAbandoned, type RecoveryOptions, type RecoveryOutcome, type SeenWith } from './recovery-claim.ts';
 
-/** A recovery by another master takes only a moment. If that master has failed, this one takes over. */
+/** Polling for a recovery by another master, which is normally brief. If that master has failed, this one takes over. */
 const LOOKS_MAX = 20;
 const PAUSE_MS = 100;
 const TAKE_OVER_AT_LOOK = 15;
 
-/** The differences between kinds of files. */
+/** The steps of `reopen` that depend on the kind of file. */
 interface Reopening<T> {
   /** Throws if the file is of another kind. */
   check(inode: Inode): void;
   recover(context: MasterContext, file: string, was: SeenWith, options: RecoveryOptions): Promise<RecoveryOutcome>;
-  /** Why the file cannot be recovered now. */
+  /** The error message for a file that cannot be recovered now. */
   missing: string;
   /** Returns the reply to the new writer, in the transaction that gives it the file. */
   opened(tx: Queryable, inode: Inode, epoch: number): Promise<T>;
@@ -47,10 +47,7 @@ export async function reopen<T>(
   }
 }
 
-/**
- * Returns undefined while another writer has the file. If the call is repeated after a lost reply, the writer is this caller. Errors: ENOENT,
- * ESTALE.
- */
+/** Takes the lease; returns undefined while another writer has it. A call that is repeated after a lost reply succeeds again. Errors: ENOENT, ESTALE. */
 function take<T>(
   { db }: MasterContext,
   { id }: Inode,
@@ -64,8 +61,7 @@ function take<T>(
     if (!inode || inode.deleted) throw new PanguError('ENOENT', 'the file was removed');
     const again = await rows(tx, sql`select 1 from pangu.requests where id = ${call}`);
     if (inode.state === 'open' && (again.length === 0 || inode.writer === NO_WRITER)) return undefined;
-    // A duplicate of a call that was answered long ago, delayed by a master that was suspended. Nobody waits for its reply, so nobody would close the
-    // file.
+    // A duplicate of a call that was answered long ago, delayed by a suspended master. No client waits for its reply, so the file would stay open.
     if (inode.state === 'closed' && again.length > 0)
       throw new PanguError('ESTALE', 'this call has already opened the file, which was closed since');
     const epoch = inode.state === 'open' ? inode.epoch : await takeLease(tx, inode, writer);

@@ -6,7 +6,7 @@ import { WRITERS_PATH } from '../../write-contract.ts';
 import type { Writers } from './lease.ts';
 
 export interface WatchedWriters extends Writers {
-  /** Whether the writer was in the last list from Nuwa: it exists, or has ended since. */
+  /** Whether the writer is in the local copy of Nuwa's list, which may be outdated. */
   seen(writer: string): boolean;
   /** Called when a writer has ended, or may have. */
   onGone(listener: () => void): void;

@@ -11,7 +11,7 @@ const PARALLEL_MAX = 8;
 /**
  * Seals open chunks of logs. The open chunk of a log is managed by its writers, which may be idle for long. So if it needs a change (a replica is
  * damaged or missing, a server is being drained, the number of replicas or a quota has changed), it is sealed. Then it is treated like all sealed
- * chunks, and writers continue in the next one. `which`: a condition on chunk `c` of file `i`.
+ * chunks, and writers continue in the next one. `which`: an SQL condition on chunk `c` of file `i`.
  */
 export async function endOpenLogs(context: MasterContext, which: SQL, reason: string): Promise<void> {
   const open = await rows<{ file: string; chunk: string }>(

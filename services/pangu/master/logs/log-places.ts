@@ -17,19 +17,18 @@ import { reserve } from '../tree/reserve.ts';
 import { IS_REACHABLE } from '../tree/tree.ts';
 
 /**
- * A log is a file of kind `log`. It has sealed chunks, and at most one open chunk to which its writers append records. One of that chunk's nodes,
- * the primary, orders the records (chunk/log/). When the chunk is full, one of its nodes fails, or its primary is restarted, the chunk is ended
- * with the same steps as a file of a failed writer (recover-file.ts):
+ * A log is a file of kind `log`. It has sealed chunks, and at most one open chunk to which its writers append records. One of that chunk's nodes, the
+ * primary, orders the records (chunk/log/). When the chunk is full, one of its nodes fails, or its primary is restarted, the chunk is ended with the
+ * same steps as a file of a failed writer (recover-file.ts):
  *
- *   1. claim    the file's `epoch` increases, so that if several masters end the same chunk, only the last one records its result
- *   2. freeze   seal the chunk on every replica that answers. A record needs all replicas, so none is acknowledged from now on
- *   3. seal     truncate the replicas to the length of the acknowledged records, possibly with one more batch (core/log-end.ts). If the servers
- *      with
- *               these records are down, the chunk cannot be ended, and nothing can be appended
- *   4. record   one transaction: the chunk, its valid replicas, the position of each writer's last call (`log_marks`), and the next chunk
+ * 1. Claim: the file's `epoch` increases, so that if several masters end the same chunk, only the last one records its result.
+ * 2. Freeze: seal the chunk on every replica that answers. A record needs all replicas, so no more are acknowledged.
+ * 3. Seal: truncate the replicas to the length of the acknowledged records, possibly with one more batch (core/log-end.ts). If the servers with these
+ *    records are down, the chunk cannot be ended, and nothing can be appended.
+ * 4. Record, in one transaction: the chunk, its valid replicas, the position of each writer's last call (`log_marks`), and the next chunk.
  *
- * A writer that got no reply for its last call gets its mark together with the next chunk. If the mark is for that call, its records are in the
- * log, and it does not send them again. Otherwise they are not in the log and can no longer get into it, because the old chunk is sealed.
+ * A writer that got no reply for its last call gets its mark together with the next chunk. If the mark is for that call, its records are in the log,
+ * and it does not send them again. Otherwise they are not in the log and can no longer get into it, because the old chunk is sealed.
  */
 export interface OpenLogChunk {
   readonly file: Inode;
@@ -85,11 +84,11 @@ export async function lockLog(tx: Queryable, file: string): Promise<Inode> {
     sql`select ${INODE_COLUMNS}, ${IS_REACHABLE} as reachable from pangu.inodes i where i.id = ${file} and i.type = 'file' for update`,
   );
   if (!inode?.reachable) throw new PanguError('ENOENT', 'the log was removed');
-  if (inode.kind !== 'log') throw new PanguError('EBADF', 'the file is no log');
+  if (inode.kind !== 'log') throw new PanguError('EBADF', 'the file is not a log');
   return inode;
 }
 
-/** Nodes that failed recently are better than none. */
+/** Places a log's next chunk, and falls back to the excluded nodes if no others are available. */
 export function placeLogChunk(context: MasterContext, file: Inode, exclude: readonly string[]): PlacedChunk {
   try {
     return placeChunk(context, { ...file, exclude });
@@ -99,10 +98,7 @@ export function placeLogChunk(context: MasterContext, file: Inode, exclude: read
   }
 }
 
-/**
- * `next`: continue the log in another chunk, to which this many bytes will be appended. Without it, or if a quota has no space for it, the log is
- * closed until somebody writes to it.
- */
+/** `next`: continue the log in a new chunk with space for this many bytes. Without it, or if a quota is full, the log is closed until the next write. */
 interface EndWish {
   readonly file: string;
   readonly chunk: string;
@@ -145,7 +141,7 @@ export async function endLogChunk(context: MasterContext, wish: EndWish): Promis
   return outcome;
 }
 
-/** A batch that is only possibly acknowledged is not worth waiting for servers that count as dead. */
+/** Whether to wait for unresponsive servers. Dead servers are not awaited for a last batch that may never have been acknowledged. */
 async function mayAnswer(db: Database, silent: readonly string[], unsure: 'lost' | 'lastBatch'): Promise<boolean> {
   const dead = unsure === 'lost' || silent.length === 0 ? [] : await deadNodes(db);
   return silent.some((node) => !dead.includes(node));

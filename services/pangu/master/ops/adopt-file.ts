@@ -18,6 +18,7 @@ interface ChunkRow {
   nodes: readonly string[];
 }
 
+/** Creates the rows of a lost file from chunks that were found on the disks (adopt-contract.ts). */
 export async function adoptFile({ db }: MasterContext, request: Request<'adoptFile'>, owner = ''): Promise<{ path: string }> {
   const { chunks, partial, chunkBytes } = request;
   checkChunks(request);
@@ -57,7 +58,7 @@ function cut({ offset, length }: { offset: number; length: number }, chunkBytes:
   });
 }
 
-/** Returns undefined if none of these chunks has a row. Errors: EINVAL (only some of them have, or they belong to several files). */
+/** The path of the file that already has these chunks; undefined if none has a row. Errors: EINVAL (only some have, or in several files). */
 async function pathOfAdopted(tx: Queryable, chunks: readonly string[]): Promise<string | undefined> {
   const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(chunks)}::jsonb))`;
   const known = await rows<{ file: string; count: number; path: string }>(

@@ -8,6 +8,7 @@ import { assertEpoch, removed } from '../files/lease.ts';
 import { assertRoom } from '../tree/quotas.ts';
 import { countsAt } from '../tree/reserve.ts';
 
+/** Adds a chunk to an open file and chooses its nodes. A repeated call with the same `index` returns the same chunk. */
 export async function allocate(context: MasterContext, request: Request<'allocate'>): Promise<Allocation> {
   const { file, index, preferNode, exclude, epoch, offset = 0 } = request;
   const [inode] = await rows<{

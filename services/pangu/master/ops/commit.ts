@@ -10,7 +10,7 @@ import { assertEpoch, removed } from '../files/lease.ts';
 import { endOf, INODE_COLUMNS, type Inode, parentOf, statOf, walk } from '../tree/inodes.ts';
 import { detach } from '../tree/tree.ts';
 
-/** Sets absolute values, so repeating it changes nothing. A closed file is not changed. */
+/** Records a writer's chunks, and optionally closes the file. Idempotent, because it sets absolute values. A closed file is not changed. */
 export async function commit({ db, together }: MasterContext, request: Request<'commit'>) {
   const { file, chunks, close, epoch } = request;
   const small = toClose(request);
@@ -36,7 +36,7 @@ export async function commit({ db, together }: MasterContext, request: Request<'
   });
 }
 
-/** Prepares the path at which a hidden file appears. The path is resolved again, because directories may have moved since the file was opened. */
+/** Resolves the target path of a hidden file and removes the file that is there. Directories may have moved since the file was opened. */
 export async function makeRoomAtTarget(tx: Queryable, path: string): Promise<{ parent: string; name: string }> {
   const parsed = parsePath(path);
   const [inodes] = await walk(tx, [parsed.names]);
@@ -57,7 +57,7 @@ async function updateSize(tx: Queryable, file: string): Promise<Inode> {
   return inode!;
 }
 
-/** There is no grace time as for other removed files, because only the writer used the file. */
+/** Removes an open file whose writer gave up. There is no grace time as for other removed files, because only the writer used it. */
 export async function abandon({ db }: MasterContext, { file }: { file: string }) {
   await db.execute(sql`
     update pangu.inodes set parent = null, target = null, deleted_at = to_timestamp(0), writer = null where id = ${file} and type = 'file' and state = 'open'`);

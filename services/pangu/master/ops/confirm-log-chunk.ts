@@ -4,8 +4,8 @@ import type { MasterContext, Reply, Request } from '../context.ts';
 import { IS_REACHABLE } from '../tree/tree.ts';
 
 /**
- * Tells the primary whether the log continues in this chunk and nobody is ending it (log-places.ts). Both operations lock the file's row, so
- * either the other one sees the confirmed length, or this one sees that the chunk is being ended.
+ * Tells the primary whether the log continues in this chunk, and records the acknowledged length. This and `endLogChunk` (log-locations.ts) both lock
+ * the file's row, so either `endLogChunk` sees the confirmed length, or this call sees that the chunk is being ended.
  */
 export async function confirmLogChunk(
   { db }: MasterContext,

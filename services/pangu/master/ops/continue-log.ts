@@ -24,7 +24,7 @@ export async function continueLog(
       throw new PanguError('EIO', `no server of chunk ${chunk} answers, and only they have its acknowledged records`, {
         details: { chunk, file },
       });
-    // Also if the chunk has `moved`: another call may have ended it.
+    // Do this also for the outcome `moved`: another call may have ended the chunk.
     const place = await placeOf(context, file, bytes, exclude).catch(async (error) => {
       // The records of the writer's last call may still be in the log.
       if (hasCode(error, 'EDQUOT')) Object.assign(error.details, await markOf(context, file, writer));

@@ -34,7 +34,7 @@ export async function findChunk(context: MasterContext, { chunk }: { chunk: stri
   const acknowledgedLength = await endOfOpenLog(context, chunk, seen);
   // This request may have ended the log's open chunk.
   const { kind, length, version, stamp, nodes, leftOn } = acknowledgedLength === 'ended' ? await look(context, chunk) : seen;
-  // For a random file that still exists, these other replicas have missed writes.
+  // For a random file that still exists, the replicas in `leftOn` have missed writes.
   const readable = kind === 'random' ? nodes : [...nodes, ...leftOn];
   if (readable.length === 0) throw new PanguError('ENOENT', `no server has any data of chunk ${chunk}`, { details: { chunk } });
   return {
@@ -47,10 +47,7 @@ export async function findChunk(context: MasterContext, { chunk }: { chunk: stri
   };
 }
 
-/**
- * Masters learn the length of a log's open chunk late; its primary knows it. Returns undefined if it is not such a chunk, or has no
- * records yet.
- */
+/** Gets the acknowledged length of a log's open chunk from its primary, because masters learn it late. Undefined for other or empty chunks. */
 async function endOfOpenLog(context: MasterContext, chunk: string, seen: Found): Promise<number | 'ended' | undefined> {
   if (seen.kind !== 'log' || seen.state !== 'open' || seen.length === 0) return undefined;
   const { settled, length } = await settleLog(context, seen.file!, chunk);

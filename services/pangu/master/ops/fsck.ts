@@ -15,8 +15,8 @@ import { judgeReplica } from '../replicas/judge-replica.ts';
 import { find } from '../tree/inodes.ts';
 
 /**
- * Looks for problems page by page, without changing anything. A page shows the tables at one moment, compared with the chunk servers. Changes
- * between two pages may or may not be visible. With `verify`, pages are smaller, so that a call takes only seconds even for long chunks.
+ * Checks files and chunks page by page, without changing anything. A page compares one snapshot of the tables with the chunk servers. Changes between
+ * two pages may or may not be visible. With `verify`, pages are smaller, so that a call takes only seconds even for long chunks.
  */
 const VERIFY_BYTES_MAX = 256 * 1024 * 1024;
 const VERIFY_AT_ONCE = 4;
@@ -104,7 +104,7 @@ export async function fsckChunks(context: MasterContext, request: Request<'fsckC
   };
 }
 
-/** One problem for each server, not for each of its replicas. Reading replicas back works with servers of any version. */
+/** Reports one problem per unchecked server, not one per replica. `verify` works with servers of any version, so old ones are no problem then. */
 function unverifiedServers({ silent, outdated }: Inspection, verify: boolean): Finding[] {
   const find = (node: string, detail: string): Finding => ({ kind: 'unverified', detail, nodes: [node] });
   return [
@@ -159,7 +159,7 @@ async function livingWriters({ nuwa }: MasterContext): Promise<ReadonlySet<strin
   }
 }
 
-/** How many chunks one call reads: at least one, else as many as have `VERIFY_BYTES_MAX` with all their replicas. */
+/** How many chunks one call verifies: as many as fit in `VERIFY_BYTES_MAX` with all their replicas, and at least one. */
 function verifiedAtOnce(page: readonly FsckChunk[]): number {
   let bytes = 0;
   const over = page.findIndex(({ length, nodes }) => {
@@ -169,7 +169,7 @@ function verifiedAtOnce(page: readonly FsckChunk[]): number {
   return over < 0 ? page.length : Math.max(1, over);
 }
 
-/** Reads back each replica that may be good, and notes in its report what is wrong. @returns how many bytes were good */
+/** Verifies each readable replica, and adds any problem to its report. @returns the number of valid bytes */
 async function readReplicas(
   context: MasterContext,
   page: readonly ChunkRow[],
@@ -195,7 +195,7 @@ async function readReplicas(
   return bytes;
 }
 
-/** Sealed chunks never change, so their checksums are enough. Replicas of a `random` file can each be intact, and differ. */
+/** Compares the replicas of `random` files, which can each be intact and still differ. Sealed chunks never change, so checksums suffice there. */
 async function compareReplicas(
   context: MasterContext,
   page: readonly ChunkRow[],
@@ -218,8 +218,8 @@ async function compareReplicas(
 const PROBLEMS = { missing: 'missing', bad: 'bad', out: 'bad', unknown: 'unverified' } as const;
 
 /**
- * Chunks may be removed, moved or shortened after the page was read. A row of a replica goes before its file does, so a problem is real only if the tables still
- * say the same after the server was asked.
+ * Drops false alarms: chunks may be removed, moved or shortened after the page was read. A replica's row is deleted before its file, so a problem is
+ * real only if the row is unchanged after the server was asked.
  */
 async function dropStaleProblems(
   { db }: MasterContext,
