@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 
-/** Formats whose tables are found out by looking at the files. Parquet says it itself. */
+/** Formats whose schema is inferred from the data. Parquet stores its own. */
 export type TextFormat = 'csv' | 'json';
 
 /** Each is also a code of Fuxi, so a job fails with the same code. */
@@ -14,31 +14,31 @@ export class DatasetError extends FeitianError<DatasetCode> {
 
 export interface TableColumn {
   name: string;
-  /** Of JSON and Parquet: the name in the files, if it is another one. */
+  /** JSON and Parquet: the name in the files, if it differs. */
   key?: string;
-  /** In DuckDB. */
+  /** DuckDB type. */
   type: string;
-  /** Its value is not in the files, but in their paths, as in `year=2026`. */
+  /** The value comes from the file's path, as in `year=2026`. */
   isOfPath?: true;
-  /** Of Parquet: no file has it, but DuckDB knows it of each row, such as `file_row_number`. */
+  /** Parquet: a virtual column that DuckDB computes, such as `file_row_number`. */
   isVirtual?: true;
-  /** The type for queries that calculate with a column of text. Its values come back in another spelling then, such as 1.1 for 1.10. */
+  /** The alternative type of a text column, for queries that calculate with it. Values then lose their formatting: 1.10 becomes 1.1. */
   also?: string;
-  /** This says how a CSV file writes the numbers of `also`, if SQL writes them in another way. */
+  /** The CSV file's number format for `also`, if it differs from SQL's. */
   alsoWritten?: NumberSpelling;
-  /** The type is `also` of what it was, because the query needs it. */
+  /** The column was switched to its `also` type because the query needs it. */
   isNeeded?: true;
-  /** The type was set by hand. */
+  /** The user set the type. */
   isGiven?: true;
-  /** Whole numbers are written both as 5 and as 5.0. Where the column is text, both are read as 5. Of Parquet: some files have doubles. */
+  /** Integers appear both as 5 and as 5.0; a text column reads both as 5. For Parquet: some files store the column as doubles. */
   isMixed?: true;
-  /** Of text: a value that is nothing else, and where it is. */
+  /** Why the column is text: an example value that fits no other type, and its location. */
   because?: string;
-  /** Of CSV: how its values are written, if SQL writes them in another way. */
+  /** CSV: the format of the values, if it differs from SQL's. */
   written?: Spelling;
 }
 
-/** `thousands` is empty where digits are not grouped. */
+/** A locale's number format. `thousands` is empty if digits are not grouped. */
 export interface NumberSpelling {
   decimal: string;
   thousands: string;
@@ -46,55 +46,55 @@ export interface NumberSpelling {
 
 export type Spelling = { dateFormat: string } | NumberSpelling;
 
-/** How a CSV file is written. */
+/** The dialect and layout of a CSV file. */
 export interface CsvForm {
-  /** One ASCII character. Empty: the table has one column, and nothing separates cells. */
+  /** One ASCII character, or empty if the table has a single column. */
   delimiter: string;
-  /** `\"` in a value is a quote. */
+  /** Quotes inside values are escaped as `\"`. */
   backslash?: true;
-  /** Bytes above the table. */
+  /** Bytes to skip before the table starts. */
   skip: number;
   header: boolean;
-  /** Of each cell of a row: its place in `columns` of the table. */
+  /** For each cell of a row, its index in the table's `columns`. */
   columns: number[];
-  /** Guessed for this file. @default that of the table */
+  /** The encoding guessed for this file. @default the table's */
   encoding?: string;
 }
 
 export interface TableReading {
   columns: TableColumn[];
-  /** Of the text. @default UTF-8 */
+  /** @default UTF-8 */
   encoding?: string;
-  /** Of CSV: the ways in which its files are written. */
+  /** CSV: the distinct forms of the files. */
   forms?: CsvForm[];
-  /** Of CSV: the form of each file, by its place in the list of files. Absent if all have the first one. */
+  /** CSV: each file's index into `forms`, by file index. Absent if all have the first form. */
   formOf?: number[];
-  /** Of JSON: the files that can't be cut, by their places, because not every object has a line of its own. */
+  /** JSON: indexes of the files that can't be split, because not every object is on its own line. */
   uncut?: number[];
-  /** Only samples of the files were looked at. */
+  /** The schema was inferred from samples only. */
   sampled?: true;
-  /** What people should know about it, such as a guess. */
+  /** Notices for the user, such as what was guessed. */
   notes?: string[];
 }
 
-/** What the user of a table says about it. The rest is found out. */
+/** The user's options for reading a table. Everything else is inferred. */
 export const tableOptionsSchema = z
   .strictObject({
-    /** Any of ASCII but letters, digits, quotes and the backslash. */
+    /** Any ASCII character except letters, digits, quotes and the backslash. */
     delimiter: z
       .string()
       .regex(/^[\t !#-&(-/:-@[\]^`{-~]$/, 'must be one character, such as ";", and no letter, digit, quote or backslash')
       .optional(),
     header: z.boolean().optional(),
     encoding: z.string().refine(isEncoding, 'must be an encoding such as "windows-1252" or "gb18030"').optional(),
-    /** Of DuckDB, or `mixed` (see `TableColumn.isMixed`). */
+    /** By column: a DuckDB type, or `mixed` (see `TableColumn.isMixed`). */
     types: z
       .record(
         z.string().min(1),
         z.string().regex(/^[A-Za-z][A-Za-z0-9 _]*(\([0-9]+(, *[0-9]+)?\))?$/, 'must be a type such as "text" or "decimal(18,2)"'),
       )
       .optional(),
-    /** As DuckDB's `strptime` takes it. */
+    /** A format for DuckDB's `strptime`. */
     dateFormat: z.string().regex(/%/, 'must be a format such as "%d/%m/%Y"').optional(),
     decimal: z.enum(['.', ','], 'must be "." or ","').optional(),
     thousands: z.enum(['.', ',', "'", ' '], `must be ".", ",", "'" or " "`).optional(),

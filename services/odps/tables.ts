@@ -3,44 +3,46 @@ import type { SqlFunction } from '../fuxi/query-contract.ts';
 import type { FileRanges, TableColumn } from './core/table-columns.ts';
 
 /**
- * The catalogue of tables. Each change publishes the next state of a table, with a number and a time. Invariants:
+ * The table catalogue. Each change publishes a table's next version (a "state"), with a number and a timestamp. Invariants:
  *
- *  1. A state is what its files hold together. A file is a whole Parquet file in Pangu, and never changes.
- *  2. Files are stored before a row refers to them, so each publication is one transaction. Until then they are in `pending_files`. What no table refers to is deleted after a day at the latest.
- *  3. `table_files` has the files of the present state. Those that leave it move to `past_files`, and stay as long as a state can be read that has them.
- *  4. State n has the files of its table with `added` <= n < `removed`.
+ * 1. A version's rows are those of its files. Each file is an immutable Parquet file in Pangu.
+ * 2. Files are stored before a row refers to them, so each publication is one transaction. Until then they are in `pending_files`. Unreferenced files
+ *    are deleted after a day at the latest.
+ * 3. `table_files` has the current version's files. Removed files move to `past_files`, and stay while a readable version has them.
+ * 4. Version n has the files of its table with `added` <= n < `removed`.
  *
- * The version before this one knows only the columns above the line in each table, and may use them during an upgrade. If it adds a file, a trigger publishes the state.
+ * The previous Feitian release knows only the columns above the `---` in each table, and may use them during an upgrade. If it adds a file, a trigger
+ * publishes the version.
  */
 export const odps = pgSchema('odps');
 
 const time = (name: string) => timestamp(name, { withTimezone: true });
 const count = (name: string) => bigint(name, { mode: 'number' });
 
-/** All but the default one. The names of their tables begin with theirs (core/table-name.ts). */
+/** All schemas except the default one. A schema's name is the prefix of its tables' names (core/table-name.ts). */
 export const sqlSchemas = odps.table('schemas', {
-  /** In lower case. */
+  /** Lowercase. */
   name: text('name').primaryKey(),
   owner: text('owner').notNull(),
 });
 
 export const sqlTables = odps.table('tables', {
-  /** In lower case. */
+  /** Lowercase. */
   name: text('name').primaryKey(),
   owner: text('owner').notNull(),
   columns: jsonb('columns').$type<TableColumn[]>().notNull(),
   createdAt: time('created_at').notNull().defaultNow(),
   // ---
-  /** Stays the same when the table gets another name. */
+  /** Stable across renames. */
   id: uuid('id').notNull().unique().defaultRandom(),
-  /** The number of the present state. */
+  /** The current version. */
   version: count('version').notNull().default(0),
-  /** The ids of the columns by whose values the files are divided. */
+  /** Ids of the partition columns. */
   partitionedBy: jsonb('partitioned_by').$type<number[]>().notNull().default([]),
-  /** The columns before each change of them: those of all states below `until`. Kept for good, because ids and keys are never given again. */
+  /** The columns before each schema change, for the versions below `until`. Kept forever, so that ids and keys are never reused. */
   pastColumns: jsonb('past_columns').$type<{ until: number; columns: TableColumn[] }[]>().notNull().default([]),
   comment: text('comment'),
-  /** Of a view. It has no files. */
+  /** A view's query. Views have no files. */
   query: text('query'),
 });
 
@@ -51,9 +53,9 @@ const file = {
 };
 const placeInStates = {
   added: count('added').notNull(),
-  /** The values of the columns by which the table is partitioned, which all rows of the file have. */
+  /** The file's values of the partition columns. */
   partition: jsonb('partition').$type<(string | null)[]>().notNull().default([]),
-  /** Null: not known. */
+  /** Column statistics; null if unknown. */
   ranges: jsonb('ranges').$type<FileRanges>(),
 };
 
@@ -70,7 +72,7 @@ export const tableFiles = odps.table(
   (row) => [index('table_files_table').on(row.table)],
 );
 
-/** Also those of dropped tables. */
+/** Files removed from a table, including those of dropped tables. */
 export const pastFiles = odps.table(
   'past_files',
   {
@@ -90,7 +92,7 @@ export const pendingFiles = odps.table('pending_files', {
   writer: text('writer').notNull(),
   createdAt: time('created_at').notNull().defaultNow(),
   renewedAt: time('renewed_at').notNull().defaultNow(),
-  /** The file is deleted, and must not be published. */
+  /** The lease expired, so the file is deleted and must not be published. */
   isAbandoned: boolean('is_abandoned').notNull().default(false),
 });
 
@@ -102,23 +104,23 @@ export const tableStates = odps.table(
       .references(() => sqlTables.id, { onDelete: 'cascade' }),
     version: count('version').notNull(),
     at: time('at').notNull(),
-    /** What was done, such as `insert`. */
+    /** The kind of change, such as `insert`. */
     change: text('change').notNull(),
   },
   (row) => [primaryKey({ columns: [row.tableId, row.version] })],
 );
 
-/** Functions that users have written. */
+/** User-defined functions. */
 export const sqlFunctions = odps.table('functions', {
-  /** In lower case. */
+  /** Lowercase. */
   name: text('name').primaryKey(),
   owner: text('owner').notNull(),
   parameters: jsonb('parameters').$type<SqlFunction['parameters']>().notNull(),
   returns: text('returns').notNull(),
   language: text('language').$type<SqlFunction['language']>().notNull(),
   isStrict: boolean('is_strict').notNull(),
-  /** As it was written. */
+  /** The source as the user wrote it. */
   code: text('code').notNull(),
-  /** What runs: the code, and for TypeScript that without types. */
+  /** The code that runs: the source, with TypeScript types stripped. */
   program: text('program').notNull(),
 });

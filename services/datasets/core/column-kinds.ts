@@ -21,9 +21,9 @@ import {
 } from './value-kinds.ts';
 
 export interface ColumnType {
-  /** In DuckDB. */
+  /** DuckDB type. */
   type: string;
-  /** Of a column that is text only because its values would come back in another spelling: the type for queries that calculate with it. */
+  /** Set if the column is text only to preserve its formatting: the type for queries that calculate with it. */
   also?: string;
 }
 
@@ -45,33 +45,33 @@ const LOOSE: readonly [kind: number, type: string][] = [
   [AS_TIME, 'TIME'],
 ];
 
-/** Ids of up to 29 digits beside numbers with decimals. */
+/** Holds ids of up to 29 digits in the same column as fractional numbers. */
 const LONG_NUMBERS = 'DECIMAL(38,9)';
 
-/** What the values of a column can be, of those that were looked at. */
+/** Infers a column's type by narrowing the set of kinds that all its sampled values fit. */
 export class ColumnKinds {
-  /** How many are not empty. */
+  /** Number of non-empty values. */
   values = 0;
-  /** Of a column of text: a value that is nothing else, and where it is. */
+  /** For a text column: a value that fits no other type, and its location. */
   example: string | undefined;
-  /** What the values before the example are. */
+  /** The type that the values before `example` fit. */
   before: 'DOUBLE' | 'TIMESTAMP' | undefined;
-  /** Only CSV adds its values. */
+  /** Filled only for CSV. */
   readonly spellings = new NumberSpellings();
   #kinds = ANY_KIND;
-  /** How many decimals numbers have that are not whole. */
+  /** Decimal places of the fractional numbers. */
   #decimals = 0;
-  /** The most decimals of whole numbers, such as 5.00. */
+  /** Most decimal places of an integer written like 5.00. */
   #zeros = 0;
-  /** The most digits before the point. */
+  /** Most digits before the decimal point. */
   #digits = 0;
-  /** A DOUBLE would change one of the whole numbers. */
+  /** An integer is too long for a DOUBLE to hold exactly. */
   #isLong = false;
-  /** Some whole numbers are written as 5, and some as 5.0. */
+  /** Whether integers written as 5, and as 5.0, have been seen. */
   #hasPlain = false;
   #hasZeros = false;
 
-  /** @param kinds of the next value, see `kindsOf` */
+  /** @param kinds the next value's kinds, from `kindsOf` */
   add(kinds: number): void {
     const before = this.values++ === 0 ? 0 : this.#kinds;
     this.#kinds &= kinds;
@@ -84,7 +84,7 @@ export class ColumnKinds {
       this.#number((kinds & WHOLE) === 0 ? decimalsOf(kinds) : 0, (kinds & WHOLE) === 0 ? 0 : decimalsOf(kinds), digitsOf(kinds));
   }
 
-  /** Adds what is known of the same column in another file. */
+  /** Merges the observations of the same column in another file. */
   merge(other: ColumnKinds): void {
     this.values += other.values;
     this.spellings.merge(other.spellings);
@@ -103,18 +103,18 @@ export class ColumnKinds {
     if (digits > this.#digits) this.#digits = digits;
   }
 
-  /** No value can change that. */
+  /** Whether the column is text, which no further value can change. */
   get isText(): boolean {
     return this.#kinds === 0;
   }
 
-  /** The same whole number can be there in two spellings. */
+  /** Whether the same integer may appear in two formats. */
   get isMixed(): boolean {
     return this.#hasPlain && this.#hasZeros;
   }
 
   get type(): ColumnType {
-    // A day without data has no numbers, and a query that adds them up still works.
+    // An empty column may also be numeric, so that a query that sums it works on a day without data.
     if (this.values === 0) return { type: 'VARCHAR', also: 'DOUBLE' };
     const decimals = this.#decimals || this.#zeros;
     const fits = this.#digits + decimals <= DECIMAL_DIGITS_MAX;
@@ -127,8 +127,8 @@ export class ColumnKinds {
 }
 
 /**
- * Whether a value can have the type of its column. The type may come from samples, so each value is asked when the table is read. Other types were set by
- * hand, and DuckDB decides about them.
+ * Returns a check that a value fits its column's type. The type may come from samples, so every value is checked on reading. Types that inference
+ * never produces are left to DuckDB.
  */
 export function holdsOf(type: string, also: boolean): ((kinds: number) => boolean) | undefined {
   const kind = (also ? LOOSE : EXACT).find(([, name]) => name === type)?.[0];

@@ -1,15 +1,16 @@
 /**
- * Cuts CSV into rows and cells.
+ * Splits CSV into rows and cells.
  *
- *   - A cell can stand in quotes. Within them, `""` is a quote; where the file has `backslash`, `\"` is one too, as Spark, Hive and MySQL write it.
- *   - A row ends at `\n`, `\r\n` or `\r`, also if a file mixes them. Lines without any text are left out, also those with only delimiters, which spreadsheets save for empty rows.
- *   - Spaces between a delimiter and a quote don't matter. A quote in the middle of a cell is text.
+ * - A cell can be quoted. Inside quotes, `""` is a quote; with `backslash`, so is `\"`, as Spark, Hive and MySQL write it.
+ * - A row ends at `\n`, `\r\n` or `\r`, even if a file mixes them. Blank lines are skipped, and so are lines with only delimiters, which spreadsheets
+ *   write for empty rows.
+ * - Spaces between a delimiter and a quote are ignored. A quote in the middle of a cell is literal.
  */
 export interface CsvSyntax {
-  /** One ASCII character. Empty: the table has one column, and nothing separates cells. */
+  /** One ASCII character, or empty if the table has a single column. */
   delimiter: string;
   backslash?: true;
-  /** Each delimiter is followed by a space, as people type it. Spaces around cells are no part of them. */
+  /** Each delimiter is followed by a space, as in hand-typed files. Cells are trimmed. */
   padded?: true;
 }
 
@@ -20,18 +21,18 @@ const TAB = 0x09;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
-/** The cells of one row, as ranges of the bytes that were given to `next`. The arrays are used again for each row. */
+/** The cells of one row, as ranges of the bytes passed to `next`. The arrays are reused for each row. */
 export class CsvCells {
   count = 0;
   starts = new Int32Array(16);
   ends = new Int32Array(16);
-  /** Set if a cell has quotes or backslashes that `text` has to take away. */
+  /** Set for each cell that contains escapes, which `unescaped` must remove. */
   escaped = new Uint8Array(16);
-  /** Why the row is no CSV, and in which cell. */
+  /** Why the row is invalid CSV, and in which cell. */
   problem: { cell: number; message: string } | undefined;
-  /** Blank lines are above the row. */
+  /** Blank lines precede the row. */
   isBelowBlank = false;
-  /** A line with only delimiters was left out. */
+  /** A line with only delimiters was skipped. */
   hasEmptyRows = false;
   textEnd = 0;
   #text: Uint8Array = Buffer.from(new ArrayBuffer(1024));
@@ -46,9 +47,9 @@ export class CsvCells {
   }
 
   /**
-   * Reads the next row that has text.
+   * Reads the next non-blank row.
    * @param isLast whether the file ends at `end`
-   * @returns where the row ends; -1 if it goes on behind `end`; `end` with `count` 0 if no row is left
+   * @returns the offset after the row; -1 if it continues past `end`; `end` with `count` 0 if no row is left
    */
   next(bytes: Uint8Array, start: number, end: number, isLast: boolean): number {
     const delimiter = this.#delimiter;
@@ -99,7 +100,7 @@ export class CsvCells {
     this.count = 0;
   }
 
-  /** @param start behind the quote. @returns where the delimiter or the end of the row is */
+  /** Reads a quoted cell. @param start the offset after the opening quote. @returns the offset of the delimiter or row end */
   #quoted(bytes: Uint8Array, start: number, end: number, isLast: boolean): number {
     let escaped = 0;
     let at = start;
@@ -160,7 +161,7 @@ export class CsvCells {
     });
   }
 
-  /** A cell that is `escaped`, as it is meant. It ends at `textEnd`, and is overwritten by the next one. */
+  /** Unescapes a cell into a shared buffer. The result ends at `textEnd`, and the next call overwrites it. */
   unescaped(bytes: Uint8Array, cell: number): Uint8Array {
     const [start, end] = [this.starts[cell]!, this.ends[cell]!];
     if (this.#text.length < end - start) this.#text = allocate(2 * (end - start));

@@ -1,4 +1,4 @@
-/** Decides the type of each column of a CSV table, and what people must be told about it. */
+/** Decides the type of each column of a CSV table, with notices for the user. */
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
 import { inGivenSpelling } from './given-spelling.ts';
@@ -10,7 +10,7 @@ export interface FoundColumn {
   kinds: ColumnKinds;
 }
 
-/** @param delimiters of all files. Files that differ in them may also differ in how they write numbers */
+/** @param delimiters those of all files. Files with different delimiters may also use different number formats */
 export function csvColumns(
   found: readonly FoundColumn[],
   delimiters: ReadonlySet<string>,
@@ -23,7 +23,7 @@ export function csvColumns(
     column: inGivenSpelling((mayInfer && spelledColumn(name, kinds, decimal)) || plainColumn(name, kinds), options),
   }));
   const converted = all.flatMap(({ column: { name, type, written } }) => (written ? [`${name} ${type}`] : []));
-  // There is nothing to say about types that the user has chosen.
+  // Types that the user chose need no notice.
   const given = new Set(Object.keys(options.types ?? {}).map((name) => name.toLowerCase()));
   const guessed = all.filter(({ column }) => !column.written && !given.has(column.name.toLowerCase()));
   const list = (isMeant: (column: TableColumn, kinds: ColumnKinds) => unknown, text: (first: TableColumn) => string): string[] => {
@@ -58,16 +58,16 @@ function plainColumn(name: string, kinds: ColumnKinds): TableColumn {
   return { name, ...type, ...(isMixed ? { isMixed } : {}), ...(type.type === 'VARCHAR' && example ? { because: example } : {}) };
 }
 
-/** That of all columns with unambiguous numbers in a regional spelling. */
+/** The decimal separator common to all columns with unambiguous locale-formatted numbers. */
 function sharedDecimalSeparator(found: readonly FoundColumn[]): string | undefined {
   const numbers = found.flatMap(({ kinds }) => (kinds.isText ? (kinds.spellings.numbers() ?? []) : []));
   const separators = new Set(numbers.flatMap(({ spelling, type }) => (type === 'BIGINT' ? [] : [spelling.decimal])));
   return separators.size === 1 ? [...separators][0] : undefined;
 }
 
-/** Such a column stays text, so that its values come back as written. @returns undefined if its numbers have no regional spelling */
+/** A column of locale-formatted numbers stays text, so that its values are returned as written. @returns undefined for other columns */
 function spelledColumn(name: string, { isText, example, spellings }: ColumnKinds, decimal: string | undefined): TableColumn | undefined {
-  // SQL would read 1.000 as one, which it hardly is in a table with decimal commas.
+  // SQL would read 1.000 as 1, which is unlikely in a table with decimal commas.
   if (!isText && !(spellings.isAmbiguous && decimal === ',')) return undefined;
   const numbers = spellings.numbers(decimal);
   if (!numbers) return undefined;

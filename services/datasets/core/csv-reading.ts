@@ -1,4 +1,4 @@
-/** Puts together what was found out about each CSV file, so that all of them are read as one table. */
+/** Merges what was inferred from each CSV file, so that all are read as one table. */
 import { quantity } from '../../base/units.ts';
 import type { CsvForm, TableOptions, TableReading } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
@@ -6,27 +6,27 @@ import { csvColumns, type FoundColumn } from './csv-columns.ts';
 import type { CsvStart } from './csv-start.ts';
 import { renamedNotes, uniqueNames } from './unique-names.ts';
 
-/** What was found out about one file. */
+/** What was inferred from one file. */
 export interface CsvLook {
   path: string;
-  /** Its place in the list of files. */
+  /** Index in the list of files. */
   file: number;
   start: CsvStart;
-  /** Of each cell of its rows, without the first row. */
+  /** The kinds of each column, excluding the first row. */
   kinds: ColumnKinds[];
-  /** Of the first row. */
+  /** The kinds of the first row's cells. */
   firstKinds: ColumnKinds[];
   /** The first row that looks like the header of another table. */
   secondHeader: number | undefined;
   /** Some lines have only separators. */
   hasEmptyRows: boolean;
-  /** A guess, because the file is not UTF-8. */
+  /** The guessed encoding, if the file is not UTF-8. */
   encoding?: string;
 }
 
 export type CsvResult = { ok: true; reading: TableReading } | { ok: false; problem: string };
 
-/** @param looks of the files that have rows, out of `files` */
+/** @param inspections one for each file that has rows @param files the total number of files */
 export function csvReading(looks: readonly CsvLook[], files: number, options: TableOptions): CsvResult {
   const repeated = repeatedRows(looks);
   const hasHeader = ({ start }: CsvLook): boolean => options.header ?? (start.header || repeated.has(rowKey(start.rows[0]!)));
@@ -67,7 +67,7 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
   const western = looks.filter(({ encoding }) => encoding).map(({ path }) => path);
   const notes = [
     ...(western.length > 0
-      ? [`${listOf(western)}: not UTF-8, so read as Windows-1252 (Latin-1); if letters look wrong, set "encoding" in "table"`]
+      ? [`${listOf(western)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, set "encoding" in "table"`]
       : []),
     ...(second
       ? [`row ${second.secondHeader} of ${second.path} looks like a second header, and is read as data; two tables need a file each`]
@@ -98,13 +98,13 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
 
 const APART = 'Read them as inputs of their own, or set "header" in "table"';
 
-/** Several files that begin with the same row begin with a header. */
+/** Finds first rows that several files share, which must be headers. */
 function repeatedRows(looks: readonly CsvLook[]): Set<string> {
   const seen = new Set<string>();
   const repeated = new Set<string>();
   for (const { start, firstKinds } of looks) {
     const key = rowKey(start.rows[0]!);
-    // Numbers name no columns.
+    // A row with numbers is not a header.
     if (seen.has(key) && firstKinds.every(({ isText }) => isText)) repeated.add(key);
     seen.add(key);
   }
@@ -120,14 +120,14 @@ const verb = (paths: readonly string[]): string => (paths.length === 1 ? 'is' : 
 
 /** The columns of all files. Names that differ only in case are one column, as in SQL. */
 class Columns {
-  readonly #columns = new Map<string, { name: string; place: number; kinds: ColumnKinds }>();
+  readonly #columns = new Map<string, { name: string; index: number; kinds: ColumnKinds }>();
 
   add(name: string, kinds: readonly (ColumnKinds | undefined)[]): number {
     const key = name.toLowerCase();
-    const column = this.#columns.get(key) ?? { name, place: this.#columns.size, kinds: new ColumnKinds() };
+    const column = this.#columns.get(key) ?? { name, index: this.#columns.size, kinds: new ColumnKinds() };
     this.#columns.set(key, column);
     for (const each of kinds) if (each) column.kinds.merge(each);
-    return column.place;
+    return column.index;
   }
 
   list(): FoundColumn[] {
@@ -135,7 +135,7 @@ class Columns {
   }
 }
 
-/** As in DuckDB, a cell without text is `column3`. */
+/** As in DuckDB, an empty header cell gets a name such as `column3`. */
 function namesIn(header: readonly string[], width: number): string[] {
   const digits = String(width - 1).length;
   return Array.from({ length: width }, (_, i) => header[i]?.trim() || `column${String(i).padStart(digits, '0')}`);

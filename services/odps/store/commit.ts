@@ -1,6 +1,6 @@
 /**
- * Publishes all changes of a transaction in one transaction of Postgres. It locks the rows that they depend on, checks that nobody else has changed these, and then
- * writes the net changes. So each table gets at most one new version, and no state between two statements can ever be read.
+ * Publishes a transaction's changes in one Postgres transaction. It locks the rows that they depend on, checks that these are unchanged, and writes
+ * the net changes. So each table gets at most one new version, and no intermediate state is ever visible.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { sql } from 'drizzle-orm';
@@ -16,7 +16,7 @@ import { dropSchema, holdSchemaOf } from './schema-store.ts';
 import { readSnapshot, type Snapshot } from './snapshot.ts';
 import type { TableRow } from './stored-table.ts';
 
-/** @param reads tables and views that must be unchanged too. Errors: TransactionConflict. */
+/** @param reads the read set: tables and views that must also be unchanged. Errors: TransactionConflict. */
 export async function commit(tx: Queryable, pending: PendingChanges, reads: readonly TableRow[]): Promise<void> {
   const { tables, schemas, functions, files } = pending;
   const present = await readSnapshot(tx, {
@@ -32,7 +32,7 @@ export async function commit(tx: Queryable, pending: PendingChanges, reads: read
       await tx.execute(
         sql`insert into odps.schemas values (${name}, ${after.owner}) on conflict (name) do update set owner = excluded.owner`,
       );
-  // Names are freed before they are taken, so that two tables can swap theirs.
+  // Release the old names first, so that two tables can swap names.
   for (const { before, after } of tables.values()) {
     if (before && !after) await dropTable(tx, before.name);
     else if (before && before.name !== after!.name) await tx.execute(sql`update odps.tables set name = id::text where id = ${before.id}`);
@@ -58,7 +58,7 @@ const asConflict =
     throw hasCode(error, code) ? transactionConflict(what) : error;
   };
 
-/** @returns what another transaction has changed that this one depends on */
+/** @returns a description of the first dependency that another transaction has changed */
 function firstConflict(
   { tables, schemas, functions, files }: PendingChanges,
   reads: readonly TableRow[],
@@ -80,7 +80,7 @@ function firstConflict(
 const hasColumns = ({ columns }: TableRow, ids: readonly number[]): boolean =>
   ids.every((id) => columns.some((column) => column.id === id));
 
-/** A new definition fits rows that others have added meanwhile. A drop of the table or of a column would lose their values. */
+/** A definition change tolerates concurrent inserts, unless it drops the table or a column, which would lose their values. */
 function isCompatible({ before, after }: RowEdit<TableRow>, present: TableRow | undefined): boolean {
   const keepsValues =
     after &&
@@ -104,7 +104,7 @@ async function writeDefinition(tx: Queryable, table: TableRow, version: number):
   );
 }
 
-/** Views have no versions, and a new name or comment makes none. */
+/** Views have no versions, and a rename or a comment creates none. */
 async function publishNextVersion(tx: Queryable, id: string, pending: PendingChanges): Promise<void> {
   const [edit, files] = [pending.tables.get(id), pending.files.get(id)];
   if (edit && edit.after?.query !== null) return;

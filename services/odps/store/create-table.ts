@@ -7,7 +7,7 @@ import type { StoredTable } from './stored-table.ts';
 
 export type NewTable = Pick<StoredTable, 'id' | 'name' | 'owner' | 'columns' | 'partitionedBy' | 'files'>;
 
-/** Makes a table with its first state. Errors: TableExists. */
+/** Creates a table with its first version. Errors: TableExists. */
 export async function createTable(tx: Queryable, { id, name, owner, columns, partitionedBy, files }: NewTable): Promise<void> {
   await holdSchemaOf(tx, name);
   const made = await rows(
@@ -22,7 +22,7 @@ export async function createTable(tx: Queryable, { id, name, owner, columns, par
 
 export type NewView = Pick<StoredTable, 'name' | 'owner' | 'columns'> & { query: string };
 
-/** Makes a view. @param replaces an existing one. Errors: TableExists. */
+/** @param replaces whether an existing view may be replaced. Errors: TableExists. */
 export async function createView(tx: Queryable, { name, owner, columns, query }: NewView, replaces: boolean): Promise<void> {
   await holdSchemaOf(tx, name);
   const made = await rows(

@@ -1,22 +1,22 @@
-/** The catalogue of functions that users have written. */
+/** A user-defined function in the catalogue. */
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../base/database.ts';
 import type { SqlFunction } from '../../fuxi/query-contract.ts';
 
 export interface StoredFunction extends SqlFunction {
   owner: string;
-  /** As it was written. */
+  /** The source as the user wrote it. */
   code: string;
 }
 
 export interface FunctionStore {
-  /** By name. */
+  /** Sorted by name. */
   list(): Promise<StoredFunction[]>;
-  /** Names without a function are left out. */
+  /** Unknown names are skipped. */
   read(names: readonly string[]): Promise<StoredFunction[]>;
-  /** @param replaces an existing one @returns whether there was no other one, or it was replaced */
+  /** @returns false if the function exists and `replaces` is false */
   create(created: StoredFunction, replaces: boolean): Promise<boolean>;
-  /** @returns whether it was there */
+  /** @returns whether it existed */
   drop(name: string): Promise<boolean>;
 }
 

@@ -15,7 +15,7 @@ export interface TableSummary {
   isView: boolean;
 }
 
-/** All tables and views, by name. */
+/** Lists all tables and views, sorted by name. */
 export const listTables = (db: Queryable): Promise<TableSummary[]> =>
   rows(
     db,
@@ -23,7 +23,7 @@ export const listTables = (db: Queryable): Promise<TableSummary[]> =>
       from odps.tables t left join odps.table_files f on f."table" = t.name group by t.name order by t.name`,
   );
 
-/** The rows and bytes that tables had in these versions, by id. @param without paths of files that don't count */
+/** Row and byte counts of the tables at these versions, by id. @param without paths of files to exclude */
 export async function sizesAt(
   db: Queryable,
   tables: readonly Pick<TableRow, 'id' | 'version'>[],

@@ -1,12 +1,12 @@
-/** What a transaction has changed and not yet committed. Values never change in place, so a savepoint is a reference to an earlier one. */
+/** A transaction's uncommitted changes. They are immutable, so a savepoint is just a reference to an earlier value. */
 import type { StoredFunction } from './function-store.ts';
 import type { Publication } from './publish.ts';
 import type { SchemaRow } from './snapshot.ts';
 import type { TableFile, TableRow } from './stored-table.ts';
 
-/** The net change of one row of the catalogue. Undefined: the row does not exist. */
+/** The net change of one catalogue row. Undefined means that the row does not exist. */
 export interface RowEdit<Row> {
-  /** As the transaction saw it before its first change. The commit fails if it is different by then. */
+  /** The row before the transaction's first change. The commit fails if the stored row differs from it. */
   readonly before: Row | undefined;
   readonly after: Row | undefined;
 }
@@ -14,21 +14,21 @@ export type RowEdits<Row> = ReadonlyMap<string, RowEdit<Row>>;
 
 /** The net change of the files of one table. */
 export interface FileChanges {
-  /** Messages call the table by this name. */
+  /** The table's name, for error messages. */
   readonly name: string;
-  /** What the table's history will say. */
+  /** The kind of change recorded in the table's history. */
   readonly change: Publication['change'];
   readonly add: readonly TableFile[];
   /** Paths of committed files. */
   readonly remove: readonly string[];
   readonly replaced: readonly NonNullable<Publication['replaced']>[];
-  /** The version that the table must still have at the commit, because the transaction has replaced whatever is in it. */
+  /** The version that the table must still have at commit, set if the transaction replaced all its contents. */
   readonly requiredVersion: number | undefined;
-  /** The committed columns at its first change. Values in one that is dropped meanwhile would be lost. */
+  /** The committed columns at the first change. If one is dropped concurrently, the values written to it would be lost. */
   readonly columnIds: readonly number[];
 }
 
-/** With the keys of `Snapshot`. */
+/** Keyed like `Snapshot`. */
 export interface PendingChanges {
   readonly tables: RowEdits<TableRow>;
   readonly schemas: RowEdits<SchemaRow>;
@@ -38,7 +38,7 @@ export interface PendingChanges {
 
 export const NO_CHANGES: PendingChanges = { tables: new Map(), schemas: new Map(), functions: new Map(), files: new Map() };
 
-/** Stands in `pastColumns` for the version that the commit will publish. */
+/** Placeholder in `pastColumns` for the version that the commit will publish. */
 export const NEXT_VERSION = Number.MAX_SAFE_INTEGER;
 
 /** The rows as the transaction sees them. */
@@ -59,7 +59,7 @@ export function withEdit<Row>(
   return next;
 }
 
-/** @param isExclusive the change conflicts with every other change of the table */
+/** Merges a publication into a table's pending changes. @param isExclusive it conflicts with any concurrent change of the table */
 export function withPublication(
   earlier: FileChanges | undefined,
   { name, version, columnIds }: Pick<TableRow, 'name' | 'version'> & Pick<FileChanges, 'columnIds'>,

@@ -1,6 +1,6 @@
 /**
- * Files that are stored but not yet published. Each has a row with a lease that its process renews, so the files of a dead process are soon deleted. A
- * publication deletes the rows in its own transaction. So a file is either published or abandoned, also if its process only seemed dead.
+ * Tracks files that are stored but not yet published. Each has a row with a lease that its writer renews, so a dead process's files are soon deleted.
+ * Publishing deletes the rows in the same transaction, so a file is either published or abandoned, even if its process only seemed dead.
  */
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../base/database.ts';
@@ -30,7 +30,7 @@ export class PendingFiles {
       await this.#db.execute(sql`insert into odps.pending_files (path, writer) select *, ${this.#writer} from (${texts(paths)}) as paths`);
   }
 
-  /** Deletes files that will never be published. It never fails: `removeLeftovers` finds those that stay. */
+  /** Deletes files that will never be published. It never throws: `removeLeftovers` cleans up any that remain. */
   async discard(paths: readonly string[]): Promise<void> {
     if (paths.length === 0) return;
     await this.#unlink(paths);

@@ -6,20 +6,17 @@ import { claimFiles } from './pending-files.ts';
 import type { TableFile } from './stored-table.ts';
 import { texts } from './text-list.ts';
 
-/** What the next state of a table has more and less than the present one. */
+/** The files that a table's next version adds and removes. */
 export interface Publication {
   change: 'create' | 'alter' | 'insert' | 'overwrite' | 'delete' | 'update' | 'truncate';
   add: readonly TableFile[];
-  /** Paths. If one of them has left the table already, another change was quicker, and this one is refused. */
+  /** Paths to remove. If a concurrent change has already removed one, this change is refused. */
   remove: readonly string[];
-  /** Of `overwrite`: the version that it replaces. No other one may have written to the same partitions since. */
+  /** For `overwrite`: the version that it replaces. No other overwrite may have written to the same partitions since. */
   replaced?: { version: number; partitions: PartitionPattern[] | 'all' };
 }
 
-/**
- * Publishes the next state. Changes of one table come one after the other, and readers see all of it or nothing.
- * Errors: UnknownTable, Conflict.
- */
+/** Atomically publishes a table's next version. Changes of one table are serialised. Errors: UnknownTable, Conflict. */
 export async function publish(tx: Queryable, id: string, { change, add, remove, replaced }: Publication): Promise<void> {
   const [table] = await rows<{ name: string; version: number }>(
     tx,
@@ -57,11 +54,11 @@ export async function isReplacedSince(
   return found.length > 0;
 }
 
-/** Whether all of these files still belong to the present state of their table. */
+/** Whether all these files still belong to the current version of their table. */
 export const areFilesPresent = async (db: Queryable, paths: readonly string[]): Promise<boolean> =>
   paths.length === 0 || (await rows(db, sql`select from odps.table_files where path in (${texts(paths)})`)).length === paths.length;
 
-/** Times never go back, whatever the clock does. */
+/** Records a new version. Its timestamp is monotonic even if the clock goes back. */
 export async function addState(tx: Queryable, id: string, version: number, change: string): Promise<void> {
   await tx.execute(
     sql`insert into odps.table_states (table_id, version, at, change) select ${id}, ${version},
@@ -69,7 +66,7 @@ export async function addState(tx: Queryable, id: string, version: number, chang
   );
 }
 
-/** Moves files out of the present state. @returns how many there were */
+/** Moves files from the current version to `past_files`. @returns how many were moved */
 export async function retireFiles(tx: Queryable, id: string, name: string, version: number, which: SQL): Promise<number> {
   const retired = await rows(
     tx,

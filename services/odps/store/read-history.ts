@@ -4,15 +4,15 @@ import type { TableColumn } from '../core/table-columns.ts';
 import { readStates, type TableState } from './read-table-at.ts';
 import { withIds } from './read-tables.ts';
 
-/** What a table is and was, without its files. */
+/** A table's current and past versions, without their files. */
 export interface TableHistory {
   id: string;
   name: string;
   version: number;
   comment: string | null;
-  /** Those of all states below `until`. The last ones are the present columns. */
+  /** Each entry holds the columns of the versions below `until`. The last entry is current. */
   columns: { until: number; columns: TableColumn[] }[];
-  /** Those that can be read, from the oldest to the present one. */
+  /** The readable versions, oldest first. */
   states: TableState[];
 }
 
@@ -26,12 +26,12 @@ export async function readHistory(db: Queryable, table: { name: string } | { id:
   );
   if (!found) return undefined;
   const columns = found.columns.map((each) => ({ ...each, columns: withIds(each.columns) }));
-  // The table may have changed since.
+  // Ignore versions published after the first query.
   const states = (await readStates(db, found.id)).filter(({ version, isKept }) => isKept && version <= found.version);
   return { ...found, columns, states };
 }
 
-/** As it was while a past state was the present one. */
+/** The history as it was when `version` was current. */
 export const historyAt = (history: TableHistory, version: number): TableHistory => ({
   ...history,
   version,

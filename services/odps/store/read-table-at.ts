@@ -4,26 +4,26 @@ import { SqlError } from '../contract.ts';
 import { FILES, TABLE_ROW, withIds } from './read-tables.ts';
 import type { StateChoice, StoredTable, TableRow } from './stored-table.ts';
 
-/** For how long a state can be read when the next one has come. */
+/** How long a version stays readable after it is superseded. */
 const KEPT = sql`interval '24 hours'`;
 
 export interface TableState {
   version: number;
   atMs: number;
-  /** What was done, such as `insert`. */
+  /** The kind of change, such as `insert`. */
   change: string;
-  /** It can be read. */
+  /** The version is still readable. */
   isKept: boolean;
 }
 
-/** Reads a state that a table has or had. Errors: UnknownTable, UnknownState. */
+/** Reads a current or past version of a table. Errors: UnknownTable, UnknownState. */
 export async function readTableAt(db: Queryable, name: string, choice: StateChoice): Promise<StoredTable> {
   const [table] = await rows<TableRow>(db, sql`select ${TABLE_ROW} from odps.tables where name = ${name}`);
   if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
   return readTableRowAt(db, table, choice);
 }
 
-/** Knows no state that is newer than the row. Errors: UnknownState. */
+/** Like `readTableAt`, but ignores versions newer than the given row. Errors: UnknownState. */
 export async function readTableRowAt(db: Queryable, table: TableRow, choice: StateChoice): Promise<StoredTable> {
   const { pastColumns, ...present } = table;
   const states = (await readStates(db, table.id)).filter(({ version }) => version <= table.version);
@@ -39,7 +39,7 @@ export async function readTableRowAt(db: Queryable, table: TableRow, choice: Sta
   return { ...present, version, columns: withIds(columns), files: await filesAt(db, table.id, version) };
 }
 
-/** From the oldest to the present one. */
+/** Lists a table's versions, oldest first. */
 export const readStates = (db: Queryable, id: string): Promise<TableState[]> =>
   rows(
     db,
@@ -48,7 +48,7 @@ export const readStates = (db: Queryable, id: string): Promise<TableState[]> =>
       from odps.table_states where table_id = ${id} order by version`,
   );
 
-/** By the id of the table, since another one could have got its name meanwhile. */
+/** Looks the table up by id, since another table may have taken its name meanwhile. */
 export async function filesAt(db: Queryable, id: string, version: number): Promise<StoredTable['files']> {
   const [found] = await rows<Pick<StoredTable, 'files'>>(db, sql`select ${FILES} as files from (${filesOfState(id, version)}) files`);
   return found!.files;

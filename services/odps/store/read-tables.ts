@@ -3,13 +3,13 @@ import { type Queryable, rows } from '../../base/database.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { StoredTable } from './stored-table.ts';
 
-/** The files of a table as JSON, in the order in which they came. */
+/** Aggregates a table's files as JSON, in the order in which they were added. */
 export const FILES = sql`coalesce(jsonb_agg(jsonb_build_object('path', path, 'size', bytes, 'rows', rows, 'partition', partition, 'ranges', ranges)
   order by added, path), '[]')`;
 const TABLE = sql`id, name, owner, version, columns, partitioned_by as "partitionedBy", comment, query`;
 export const TABLE_ROW = sql`${TABLE}, past_columns as "pastColumns"`;
 
-/** The present states of tables, each whole. Names without a table are left out. */
+/** Reads the current versions of tables, with their files. Unknown names are skipped. */
 export async function readTables(db: Queryable, names: readonly string[]): Promise<StoredTable[]> {
   const found = await rows<StoredTable>(
     db,
@@ -19,7 +19,7 @@ export async function readTables(db: Queryable, names: readonly string[]): Promi
   return found.map((table) => ({ ...table, columns: withIds(table.columns) }));
 }
 
-/** Whether these are still the present states. */
+/** Whether these versions are still current. */
 export async function arePresent(db: Queryable, tables: readonly StoredTable[]): Promise<boolean> {
   if (tables.length === 0) return true;
   const known = tables.map(({ id, name, version, query }) => ({ id, name, version, query }));
@@ -31,6 +31,6 @@ export async function arePresent(db: Queryable, tables: readonly StoredTable[]):
   return found.length === tables.length;
 }
 
-/** The first version of Feitian with tables gave columns no ids. */
+/** Fills in column ids, which the first Feitian version with tables did not store. */
 export const withIds = (columns: readonly TableColumn[]): TableColumn[] =>
   columns.map((column, i) => ({ ...column, id: column.id ?? i + 1 }));

@@ -1,4 +1,4 @@
-/** Deletes what nobody can read any more: past states of tables with their files, and files that were never published. */
+/** Garbage collection: deletes expired table versions with their files, and files that were never published. */
 import { sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
@@ -7,7 +7,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
 
 const HOUR_MS = 3_600_000;
-/** A state can be read for a day. Who has begun to read it then has another hour to fetch its files. */
+/** A version is readable for a day, and a query that starts at the end gets another hour to fetch its files. */
 const PAST_MS = 25 * HOUR_MS;
 /** Longer than any query takes between storing a file and publishing it. */
 const LEFT_MS = 24 * HOUR_MS;
@@ -47,11 +47,11 @@ async function removePastStates(db: Database, pangu: Files, until: string): Prom
 }
 
 async function unlinkAll(pangu: Files, files: readonly { path: string }[]): Promise<void> {
-  // Another process may do the same.
+  // Ignore ENOENT, since another process may be deleting the same files.
   for (const { path } of files) await pangu.unlink(path, { skipTrash: true }).catch(ignore('ENOENT'));
 }
 
-/** Each table has one. */
+/** Removes the empty directories of dropped tables. */
 async function removeDirectories(db: Database, pangu: Files, untilMs: number): Promise<void> {
   const found = await pangu.glob(`${TABLES_DIRECTORY}/*`, { directories: true });
   const ids = new Set((await rows<{ id: string }>(db, sql`select id from odps.tables`)).map(({ id }) => id));

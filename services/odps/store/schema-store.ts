@@ -4,11 +4,11 @@ import { SqlError } from '../contract.ts';
 import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
 
 export interface SchemaStore {
-  /** The default one first. It has no owner. */
+  /** The default schema comes first and has no owner. */
   list(): Promise<{ name: string; owner: string | null }[]>;
-  /** @returns false if it was there */
+  /** @returns false if it already existed */
   create(name: string, owner: string): Promise<boolean>;
-  /** @returns whether it was there. Errors: InvalidSql, if it has tables. */
+  /** @returns whether it existed. Errors: InvalidSql if it has tables. */
   drop(name: string): Promise<boolean>;
 }
 
@@ -26,7 +26,7 @@ export const listSchemas = async (db: Queryable): ReturnType<SchemaStore['list']
 ];
 
 export async function dropSchema(tx: Queryable, name: string): Promise<boolean> {
-  // This waits for those who are making a table in it.
+  // The delete waits for transactions that are creating a table in the schema.
   const dropped = await rows(tx, sql`delete from odps.schemas where name = ${name} returning name`);
   const left = await rows(tx, sql`select from odps.tables where starts_with(name, ${`${name}.`}) limit 1`);
   checkDroppable(name, left.length > 0);

@@ -1,4 +1,7 @@
-/** The tables as one session sees them: through its transaction, or else as they are. It also deletes the files that the session has stored but not published. */
+/**
+ * The tables as one session sees them: through its transaction if one is open, or else directly. It also deletes the files that the session stored
+ * but did not publish.
+ */
 import { assertInvariant } from '../../base/assert.ts';
 import { SqlError } from '../contract.ts';
 import type { IsolationLevel } from '../session-contract.ts';
@@ -7,7 +10,7 @@ import type { Catalogue, TableStore } from './table-store.ts';
 import type { Transaction } from './transaction.ts';
 
 export class SessionStore {
-  /** Prepared statements keep it, and can run in later transactions. */
+  /** A stable facade: prepared statements hold it, and may run in later transactions. */
   readonly store: TableStore;
   readonly #shared: TableStore;
   readonly #unpublished = new Set<string>();
@@ -55,7 +58,7 @@ export class SessionStore {
     return this.#transaction;
   }
 
-  /** Ends the transaction, also if it fails. */
+  /** Ends the transaction, even if the commit fails. */
   async commit(): Promise<void> {
     const transaction = this.#transaction;
     try {
@@ -78,7 +81,7 @@ export class SessionStore {
     await this.#shared.discard(paths);
   }
 
-  /** Only a refusal proves that nothing was published. After a lost connection the commit may still succeed, so its files must stay. */
+  /** Only a SqlError proves that nothing was published. After a lost connection the commit may have succeeded, so its files must stay. */
   async #publishing(files: readonly TableFile[], publish: () => Promise<void>): Promise<void> {
     for (const { path } of files) assertInvariant(this.#unpublished.delete(path), `${path} was discarded before it was published`);
     try {

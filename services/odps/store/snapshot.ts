@@ -9,11 +9,11 @@ export interface SchemaRow {
   owner: string;
 }
 
-/** The catalogue at one point in time. The files of a table follow from its id and version, so they are only read when a query needs them. */
+/** The catalogue at one point in time. A table's files follow from its id and version, so they are read only when a query needs them. */
 export interface Snapshot {
   /** By id. */
   readonly tables: ReadonlyMap<string, TableRow>;
-  /** By name, without the default one. */
+  /** By name, without the default schema. */
   readonly schemas: ReadonlyMap<string, SchemaRow>;
   /** By name. */
   readonly functions: ReadonlyMap<string, StoredFunction>;
@@ -22,7 +22,10 @@ export interface Snapshot {
 /** The keys of rows in each part of a snapshot. */
 export type SnapshotKeys = Readonly<Record<keyof Snapshot, readonly string[]>>;
 
-/** One statement reads all of it, so Postgres needs no open transaction while a client thinks. @param locked reads only these rows, and locks them */
+/**
+ * Reads the snapshot in one statement, so no Postgres transaction stays open while a client is idle.
+ * @param locked reads only these rows, and locks them
+ */
 export async function readSnapshot(db: Queryable, locked?: SnapshotKeys): Promise<Snapshot> {
   const only = (part: keyof Snapshot, key: string, type: string) =>
     locked

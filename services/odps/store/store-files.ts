@@ -9,14 +9,14 @@ import type { TableFile } from './stored-table.ts';
 export const TABLES_DIRECTORY = '/.odps/tables';
 const FILES_AT_ONCE = 4;
 
-/** Copies Parquet files from the local disk to where the files of a table are. Nobody sees them before they are published. */
+/** Uploads local Parquet files to a table's directory. They are invisible until published. */
 export async function storeFiles(
   { pangu, pending }: { pangu: Pick<PanguClient, 'createWriteStream'>; pending: PendingFiles },
   tableId: string,
   files: readonly TableFile[],
   signal: AbortSignal,
 ): Promise<TableFile[]> {
-  // Files of one version are read in the order of their paths, and a transaction should keep that of its inserts.
+  // Start names with the time: a version's files are read in path order, which should match the order of a transaction's inserts.
   const batch = newId(String(Date.now()));
   const stored = files.map((file, i) => ({
     ...file,
@@ -25,7 +25,7 @@ export async function storeFiles(
   const paths = stored.map(({ path }) => path);
   await pending.add(paths);
   const errors: unknown[] = [];
-  // All uploads have ended before any file is deleted.
+  // Errors are collected, so that all uploads have ended before any file is deleted.
   await inParallel(
     files.entries(),
     FILES_AT_ONCE,

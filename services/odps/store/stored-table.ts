@@ -6,11 +6,11 @@ export interface TableFile {
   rows: number;
   /** A value for each column of `partitionedBy`. */
   partition: (string | null)[];
-  /** Null: not known. */
+  /** Column statistics; null if unknown. */
   ranges: FileRanges | null;
 }
 
-/** A table or view in one of its states. */
+/** One version of a table or view. */
 export interface StoredTable {
   id: string;
   name: string;
@@ -19,16 +19,16 @@ export interface StoredTable {
   columns: TableColumn[];
   partitionedBy: number[];
   comment: string | null;
-  /** Only of a view. */
+  /** A view's query; null for a table. */
   query: string | null;
   files: TableFile[];
 }
 
 /** The row of a table or view in the catalogue. */
 export interface TableRow extends Omit<StoredTable, 'files'> {
-  /** The columns before each change of them: those of all states below `until`. */
+  /** The columns before each schema change. Each entry applies to the versions below `until`. */
   pastColumns: { until: number; columns: TableColumn[] }[];
 }
 
-/** Names a state of a table. By time: the one that was there then. */
+/** Selects a table version by number, or the one that was current at a timestamp. */
 export type StateChoice = { version: number } | { atMs: number };

@@ -1,4 +1,4 @@
-/** The tables of the cluster, with the functions that queries can call: their catalogue in Postgres, and their files in Pangu. */
+/** The cluster's tables and user-defined functions: their catalogue in Postgres, and their files in Pangu. */
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../../base/database.ts';
 import { faultPoint } from '../../base/fault-points.ts';
@@ -20,16 +20,16 @@ import { storeFiles } from './store-files.ts';
 import type { StateChoice, StoredTable, TableFile } from './stored-table.ts';
 import { Transaction } from './transaction.ts';
 
-/** Definitions and lists of files. Each transaction has its own view of them. */
+/** Table definitions and file lists. Each transaction has its own view of them. */
 export interface Catalogue {
   list(): Promise<TableSummary[]>;
-  /** The present states. Names without a table are left out. */
+  /** Reads the current versions. Unknown names are skipped. */
   read(names: readonly string[]): Promise<StoredTable[]>;
-  /** Whether these are still the present states. */
+  /** Whether these versions are still current. */
   arePresent(tables: readonly StoredTable[]): Promise<boolean>;
   /** Errors: UnknownTable, UnknownState. */
   readAt(name: string, choice: StateChoice): Promise<StoredTable>;
-  /** From the oldest to the present one. */
+  /** Lists a table's versions, oldest first. */
   states(id: string): Promise<TableState[]>;
   /** Errors: TableExists. */
   create(table: NewTable): Promise<void>;
@@ -41,24 +41,24 @@ export interface Catalogue {
   alter(id: string, alter: Alteration): Promise<void>;
   /** Errors: UnknownTable, TableExists. */
   rename(id: string, to: string): Promise<void>;
-  /** @param column finds the one that is meant, if it is not the table. Errors: UnknownTable. */
+  /** @param column selects the column to comment on, instead of the table. Errors: UnknownTable. */
   comment(id: string, text: string | null, column?: (columns: readonly TableColumn[]) => TableColumn): Promise<void>;
-  /** @returns whether it was there */
+  /** @returns whether it existed */
   drop(name: string): Promise<boolean>;
   functions: FunctionStore;
   schemas: SchemaStore;
 }
 
-/** Its methods of `Catalogue` commit each change at once. */
+/** The shared store. Its `Catalogue` methods commit each change immediately. */
 export interface TableStore extends Catalogue {
   begin(isolation: IsolationLevel): Promise<Transaction>;
-  /** Copies files from the local disk to those of a table. Nobody sees them before `create` or `publish`, which must come within hours. */
+  /** Uploads local files for a table. They are invisible until `create` or `publish`, which must follow within hours. */
   store(id: string, files: readonly TableFile[], signal: AbortSignal): Promise<TableFile[]>;
   /** Deletes stored files that will never be published. */
   discard(paths: readonly string[]): Promise<void>;
   /** See `PendingFiles.sweep`. */
   sweep(): Promise<void>;
-  /** Runs one such work after the other, also if several processes want it for the same path. */
+  /** Runs `work` under a cluster-wide lock on the path. */
   alone<T>(path: string, work: () => Promise<T>): Promise<T>;
 }
 

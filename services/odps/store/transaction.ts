@@ -1,10 +1,10 @@
 /**
- * A transaction over the catalogue, with optimistic concurrency control. It reads a snapshot and keeps its changes in memory, laid over that snapshot. Until the
- * commit it holds no lock and no connection, and Postgres knows nothing of it. So a rollback, or the death of the process, has nothing to undo.
+ * A catalogue transaction with optimistic concurrency control. It reads a snapshot and keeps its changes in memory, as an overlay. Until the commit
+ * it holds no lock or connection and is unknown to Postgres, so a rollback or a crash has nothing to undo.
  *
- *  - `read committed` takes a new snapshot for each statement, the other levels one in all.
- *  - At every level, of two transactions that rewrite the same file or definition, only the first commits.
- *  - `serializable` also needs all tables that it has read to be unchanged, if it has changed anything. So the order of commits is a serial order.
+ * - `read committed` takes a new snapshot for each statement; the other levels take only one.
+ * - At every level, if two transactions rewrite the same file or definition, the first to commit wins.
+ * - A `serializable` transaction that writes also requires its read set to be unchanged, so the commit order is a serial order.
  */
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -26,7 +26,7 @@ import { readSnapshot, type SchemaRow, type Snapshot } from './snapshot.ts';
 import type { StoredTable, TableFile, TableRow } from './stored-table.ts';
 import type { Catalogue } from './table-store.ts';
 
-/** Files of past states and unpublished files are both deleted after a day (remove-leftovers.ts). */
+/** Limit on a transaction's age, because superseded and unpublished files are deleted after a day (remove-leftovers.ts). */
 const AGE_HOURS_MAX = 12;
 
 export class Transaction {
@@ -35,9 +35,9 @@ export class Transaction {
   readonly #beginMs = Date.now();
   #snapshot: Snapshot;
   #pending = NO_CHANGES;
-  /** Committed files in the snapshot, by the id of their table. */
+  /** Cache of the snapshot's committed files, by table id. */
   #files = new Map<string, TableFile[]>();
-  /** By id. Only of a serializable transaction. They stay after a rollback to a savepoint, because the client has seen them. */
+  /** The read set of a serializable transaction, by table id. It survives a rollback to a savepoint, because the client has seen the rows. */
   readonly #reads = new Map<string, TableRow>();
 
   static async begin(db: Database, isolation: IsolationLevel): Promise<Transaction> {
@@ -62,7 +62,7 @@ export class Transaction {
     this.#files = new Map();
   }
 
-  /** A query has read the rows of these tables. */
+  /** Records that a query has read these tables. */
   addReads(tables: readonly Pick<StoredTable, 'id'>[]): void {
     if (this.#isolation !== 'serializable') return;
     for (const { id } of tables) if (this.#snapshot.tables.has(id)) this.#reads.set(id, this.#snapshot.tables.get(id)!);
@@ -85,7 +85,7 @@ export class Transaction {
     faultPoint('odps.committed');
   }
 
-  /** Its changes reach Postgres only with the commit. */
+  /** The transaction's view of the catalogue. Changes reach Postgres only at commit. */
   readonly catalogue: Catalogue = {
     list: async () => {
       const [tables, { files }] = [this.#tables(), this.#pending];
@@ -188,7 +188,7 @@ export class Transaction {
     const isExclusive = publication.change === 'truncate' || (publication.change === 'overwrite' && this.#isolation === 'serializable');
     const columnIds = this.#snapshot.tables.get(id)?.columns.map((column) => column.id) ?? [];
     const changes = withPublication(earlier, { ...table, columnIds }, publication, isExclusive);
-    // The commit would fail anyway, so the client is spared the rest of the transaction.
+    // Fail early, since the commit would fail anyway.
     if (!(await areFilesPresent(this.#db, changes.remove.slice(earlier?.remove.length)))) throw transactionConflict(table.name);
     this.#change({ files: new Map(this.#pending.files).set(id, changes) });
   }
@@ -199,16 +199,16 @@ export class Transaction {
     const { add = [], remove = [] } = this.#pending.files.get(table.id) ?? {};
     const removed = new Set(remove);
     const kept = committed.filter(({ path }) => !removed.has(path));
-    // In a newer snapshot, another transaction has rewritten the same file. Its rows would be there twice.
+    // A newer snapshot shows that another transaction rewrote the same file, so its rows would appear twice.
     if (kept.length + removed.size !== committed.length) throw transactionConflict(table.name);
     return { ...table, files: [...kept, ...add] };
   }
 
-  /** A table with a pending definition still gets the rows of a newer snapshot. */
+  /** The visible tables. One with a pending definition still gets the rows of a newer snapshot. */
   #tables(): TableRow[] {
     const { tables } = this.#snapshot;
     const all = overlay(tables, this.#pending.tables).map((table) => ({ ...table, version: (tables.get(table.id) ?? table).version }));
-    // A newer snapshot can have a name that this transaction has taken. Its own tables come last, and win.
+    // A newer snapshot may contain a name that this transaction has taken. Its own tables come last, and win.
     return [...new Map(all.map((table) => [table.name, table])).values()];
   }
 
