@@ -28,13 +28,13 @@ export declare function job(name: string, options?: JobOptions): JobBuilder;
 export type JobOptions = Omit<JobDocument, 'name' | 'tasks' | 'pipes'>;
 
 export type PanguPath = `pangu://${string}`;
-/** A path in a directory that all nodes see. */
+/** A path in a directory that all nodes share. */
 export type SharedPath = `file:///${string}`;
 /** Objects in a bucket of the cluster. */
 export type ObjectPath = `oss://${string}`;
 export type FilePath = PanguPath | SharedPath | ObjectPath;
 
-/** The fields of the pipe's end that names files, or those of the pipe itself if it connects two tasks. */
+/** Options of `pipe`: the fields of its file source or destination, or those of the pipe itself if it connects two tasks. */
 export type PipeOptions<From, To> = From extends FilePath
   ? Omit<JobFileSource, 'filePattern'>
   : To extends FilePath

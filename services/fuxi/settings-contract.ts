@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { NuwaNode } from '../nuwa/contract.ts';
 import { groupSettingsSchema } from './groups-contract.ts';
 
-/** Settings of operators in Nuwa: a node for each name, with its value as JSON. */
+/** A collection of operator settings in Nuwa: one child node per name, with its value as JSON. */
 export class Stored<T> {
   readonly path: string;
   readonly #schema: z.ZodType<T>;
@@ -16,7 +16,7 @@ export class Stored<T> {
     return `${this.path}/${encodeURIComponent(name)}`;
   }
 
-  /** @returns nothing if the value is not valid */
+  /** Decodes a node into its name and value. @returns undefined if the value is not valid */
   read({ path, value }: Pick<NuwaNode, 'path' | 'value'>): [string, T] | undefined {
     try {
       return [decodeURIComponent(path.slice(this.path.length + 1)), this.#schema.parse(JSON.parse(Buffer.from(value).toString()))];
@@ -28,5 +28,5 @@ export class Stored<T> {
 
 /** Quota groups by name. */
 export const storedGroups = new Stored('/fuxi/groups', groupSettingsSchema);
-/** The reasons why nodes get no new work, by the name of the node. */
+/** The drain reason of each drained node, by node name. */
 export const storedDrains = new Stored('/fuxi/drained', z.string());

@@ -19,11 +19,11 @@ export interface TaskQuery {
     files: { path: string; size: number; version?: string }[];
     reading: TableReading;
   }[];
-  /** How much each instance should read. */
+  /** Target number of input bytes per instance. */
   partBytes: number;
 }
 
-/** Without a plan, one instance runs the query. The notes say why, unless it reads little. */
+/** The result of splitting a query into stages. Without `plan`, one instance runs it; `notes` says why, unless the input is small. */
 export interface TaskStages {
   plan?: QueryPlan;
   notes: string[];
@@ -31,15 +31,15 @@ export interface TaskStages {
 
 export type CutTask = (query: TaskQuery) => Promise<TaskStages>;
 
-/** What the plan of a job needs to know of its SQL. */
+/** The SQL analysis that planning a job needs. */
 export interface SqlPlanner {
   /**
-   * Which columns a query names, in lower case, and whether it answers row by row. Only then are the answers of several instances together the answer for the
-   * whole input.
+   * The columns that a query names, in lowercase, and whether it works row by row. Only then is the union of the instances' results the result for
+   * the whole input.
    */
   facts(sql: string): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean }>;
-  /** The mistakes in the queries of a job that show without its input. */
+  /** Finds the errors in a job's queries that can be detected without its input. */
   problems(job: Job): Promise<Problem[]>;
-  /** Decides how files are read as one table. Errors: InputCorrupt. @param onFile called now and then */
+  /** Decides how files are read as one table. Errors: InputCorrupt. `onFile` is called periodically, for heartbeats. */
   read(input: TableInput, named: ReadonlySet<string>, onFile: () => void): Promise<TableReading>;
 }

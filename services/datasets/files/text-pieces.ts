@@ -8,10 +8,7 @@ const NEWLINE = 0x0a;
 const LONE_RETURN = /\r(?!\n|$)/;
 const LOOK_BYTES = 64 * 1024;
 
-/**
- * The pieces of a text file, from its beginning, when it is unpacked. Removes a byte-order mark, and refuses what is no text in UTF-8. `lines`: each line is a
- * record.
- */
+/** Checks the start of a decompressed text file: removes a byte-order mark, and rejects UTF-16 and binary formats. `lines`: each line is a record. */
 export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean): AsyncGenerator<Piece> {
   let beginning: Piece | undefined;
   let begun = false;
@@ -30,7 +27,7 @@ export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean):
   if (short.start < short.end) yield short;
 }
 
-/** Errors: InputCorrupt. */
+/** Throws InputCorrupt for a compressed or binary file that should be text. */
 export function refusePacked(path: string, packing: Packing, within = ''): never {
   const { what, todo } = packing.kind === 'other' ? packing : { what: `packed with ${packing.kind}`, todo: 'unpack it first' };
   throw new DatasetError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${todo}`);

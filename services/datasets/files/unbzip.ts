@@ -1,6 +1,6 @@
 /**
- * Decompresses bzip2, one block at a time. The package's own stream decompresses all blocks that it has been given, at eight bytes and more for each byte of text: a
- * file of a few kilobytes, which can be gigabytes of equal bytes, took all memory. A block holds 900 kB, or up to 46 MB where bytes repeat.
+ * Decompresses bzip2, one block at a time. The package's own stream decompresses all the blocks it is given at once, using eight or more bytes of
+ * memory per output byte, so a few kilobytes of repetitive input could exhaust memory. A block holds 900 kB, or up to 46 MB if bytes repeat.
  */
 import { createRequire } from 'node:module';
 import { allocate } from '../core/memory.ts';
@@ -12,7 +12,7 @@ interface Bits {
 }
 
 interface Bzip2 {
-  /** @returns the length of blocks, in 100 kB. */
+  /** Reads a member's header. @returns the block size, in units of 100 kB. */
   header(bits: Bits): number;
   /** Calls `put` for each byte. @returns the checksum of the blocks so far, or null at the end of the member. */
   decompress(bits: Bits, put: (byte: number) => void, buffer: Int32Array, bufferBytes: number, checksum: number): number | null;
@@ -24,7 +24,7 @@ const readBits: (next: () => Uint8Array | undefined) => Bits = require('unbzip2-
 
 const PIECE_BYTES = 256 * 1024;
 const HEADER_BYTES = 4;
-/** The size of a block's tables, beside its text. A block must be there as a whole when it is read, because the package cannot wait for more. */
+/** Allowance for a block's Huffman tables. A block must be fully buffered before decoding, because the package can't wait for input. */
 const TABLES_BYTES = 25_000;
 
 export async function* unbzip(compressed: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

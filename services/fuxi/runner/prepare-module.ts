@@ -15,12 +15,12 @@ import { callRunner } from './module-work.ts';
 import type { PreparedProgram, RunnerServices } from './parts.ts';
 import { runMap, runMapOfFiles, runReduce, runSource } from './run-module.ts';
 
-/** The largest file that a module gets, as a share of the container's memory. While it is put together, it takes twice its length. */
+/** The largest file that a module gets, as a share of the container's memory. Concatenating its blocks takes twice its size. */
 const FILE_SHARE = 0.25;
 
 export async function prepareModule(module: string, order: AttemptOrder, services: RunnerServices): Promise<PreparedProgram> {
   if (services.fence) {
-    // The machine's certificate can't be read any more afterwards.
+    // Connect first, because the host's certificate is unreadable once privileges are dropped.
     await services.pangu();
     becomeUser(services.fence);
   }
@@ -54,7 +54,7 @@ export async function prepareModule(module: string, order: AttemptOrder, service
   };
 }
 
-/** A module sees the whole block of a record, and a block may be part of a buffer that an earlier task has used. */
+/** Copies pieces into fresh memory: a module can see a record's whole buffer, which may hold data of an earlier task. */
 async function* inOwnMemory(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
   for await (const piece of pieces) {
     const length = piece.end - piece.start;

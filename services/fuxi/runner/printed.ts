@@ -1,16 +1,17 @@
 /**
- * Standard output and standard error of the runner are one named pipe. The runner itself writes to the log of its attempt, but programs that a module starts can
- * have them, and so can native code. The runner reads the other end, so that all is in the log in its order. While it is busy or waits for such a program, Tubo
- * reads in its place, because a full pipe would hold the program up. A file would need no reader, but `> /dev/stderr` in a script would empty it.
+ * The runner's stdout and stderr are one named pipe. The runner itself writes directly to the attempt's log, but a module's child processes and
+ * native code can write to the pipe. The runner drains it, so that the log keeps the order of all output. While the runner is busy or waits for such
+ * a child, Tubo drains it instead, because a full pipe would block the child. A file would need no reader, but `> /dev/stderr` in a script would
+ * truncate it.
  */
 import { readSync } from 'node:fs';
 
-/** File descriptor of the end for reading. It never waits. */
+/** File descriptor of the pipe's read end, which is non-blocking. */
 export const PRINTED_FD = 5;
-/** Is reused, because a new one for each look makes garbage collection a fifth of a short attempt. */
+/** Reused, because allocating a buffer per poll makes garbage collection a fifth of a short attempt. */
 const piece = Buffer.allocUnsafeSlow(64 * 1024);
 
-/** Returns what was printed since the last call. Each piece is valid until the next. */
+/** Yields what was printed since the last call. Each piece is valid only until the next one is read. */
 export function* takePrinted(): Generator<Uint8Array> {
   for (;;) {
     let length: number;

@@ -1,7 +1,7 @@
 /**
- * Finds programs. If the task has a package, they are in it, and it is unpacked in the working directory. Otherwise they are among the files that were sent
- * with the job, which are unpacked there too, or in the program directories of the node, which are searched in order. A module may also be named by its path
- * in Pangu. No other location can be named.
+ * The directories in which programs are searched. If the task has a package, only that is searched; it is unpacked in the working directory.
+ * Otherwise the files uploaded with the job, also unpacked there, come first, and then the node's program directories in order. A module may also be
+ * named by its path in Pangu. No other location can be named.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { storageFailure } from './failures.ts';
 export interface ProgramPlaces {
   /** The working directory, if a package was unpacked there. */
   package?: string;
-  /** The working directory, when files that were sent with the job were unpacked there. */
+  /** The working directory, if files uploaded with the job were unpacked there. */
   sent?: string;
   /** Program directories. */
   programs: string[];
@@ -34,7 +34,7 @@ export async function findModule(name: string, places: ProgramPlaces, pangu: () 
     throw new FuxiError('ProgramNotFound', `${name}: the path of a module must be relative to its package and must not contain ".."`);
   const directories = directoriesOf(places);
   const [found, ...others] = directories.map((directory) => join(directory, inside)).filter(isFile);
-  // A node that has the same file in a program directory also has what that file imports, and what is compiled of it.
+  // Prefer an identical file in a program directory, because its imports and its compiled code are available there.
   if (found) return places.sent === undefined ? found : (others.find((other) => sameContent(found, other)) ?? found);
   const where = places.package === undefined ? directories.join(', ') || 'any program directory' : 'its package';
   throw new FuxiError('ProgramNotFound', `there is no ${name} in ${where}`);

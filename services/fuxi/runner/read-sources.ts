@@ -1,7 +1,7 @@
 /**
- * Reads the outputs of all source instances, several at a time. Reads that fail are retried for some seconds, because a chunk server that restarts is back by
- * then. All outputs share one deadline, which starts with the first failed read. While one waits, others are read in its place. So all lost outputs are found,
- * not just the first one.
+ * Reads the outputs of all source instances, several at a time. Failed reads are retried for a few seconds, because a restarting chunk server is back
+ * by then. All outputs share one deadline, which starts with the first failed read. A stuck read does not block the others, so all lost outputs are
+ * found, not just the first one.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../base/errors.ts';
@@ -12,10 +12,7 @@ import { storageFailure } from './failures.ts';
 const LOST_AFTER_MS = 6_000;
 const RETRY_MS = 250;
 const FETCHES_AT_ONCE = 8;
-/**
- * Reading the end of a file usually takes milliseconds. If it takes longer than this, the file probably waits for a server that is down, and another one is
- * fetched in its place.
- */
+/** Reading the end of a file usually takes milliseconds. After this long its server is probably down, and the next fetch starts. */
 const STUCK_MS = 1_000;
 
 export interface Source {
@@ -25,8 +22,8 @@ export interface Source {
 }
 
 /**
- * Calls `read` for each source, and again after a failure that may pass. `read` calls `answered` when the file's server has answered.
- * Errors: ShuffleLost, with all outputs that can't be read any more.
+ * Calls `read` for each source, and retries transient failures. `read` calls `answered` when the file's server has answered. Errors: ShuffleLost,
+ * with all outputs that can't be read any more.
  */
 export async function readSources<S extends Source, T>(
   sources: readonly S[],

@@ -1,7 +1,4 @@
-/**
- * The operator `copy`. Each instance copies some files, one after the other. A file that is there already and equal is skipped, so a copy that was
- * interrupted goes on where it was.
- */
+/** The operator `copy`. Each instance copies its files in sequence. Identical existing files are skipped, so an interrupted copy resumes. */
 import { createHash } from 'node:crypto';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
 import { isShared } from '../../datasets/core/shared-path.ts';
@@ -35,7 +32,7 @@ export function prepareCopy({ to, overwrite }: CopyProgram, order: AttemptOrder,
         const isCopied = await copyFile(source, target, `${to}/${names[index]}`, overwrite, onRead);
         counts.recordsIn++;
         counts.bytesIn = before + source.found.size;
-        // This output only counts: it sees a record as long as the file.
+        // The output only counts bytes and records, so report one record of the file's length.
         if (isCopied) output.record(NO_BYTES, 0, 0, NO_BYTES, 0, source.found.size);
       }
     },
@@ -62,7 +59,7 @@ interface Source {
   read(): Bytes;
 }
 
-/** `version`: that of the plan, for files outside Pangu. */
+/** `version`: the file's version at planning time, which is checked for files outside Pangu. */
 async function openSource(path: string, version = '', pangu: PanguClient, shared: SharedFiles): Promise<Source> {
   try {
     const found = await (isShared(path) ? shared : pangu).stat(path);
@@ -81,7 +78,7 @@ async function openSource(path: string, version = '', pangu: PanguClient, shared
   }
 }
 
-/** @returns false if an equal file is there */
+/** @returns false if an identical file already exists */
 async function copyFile(
   { found, read }: Source,
   target: CopyTarget,
@@ -92,7 +89,7 @@ async function copyFile(
   try {
     const there = await target.stat(path);
     if (there?.type === 'file' && there.size === found.size) {
-      // A copy gets its time with its name, when it is complete.
+      // The modification time is set only on a complete copy, so an equal time makes the checksum unnecessary.
       if (there.modifiedAtMs === found.modifiedAtMs || (await digestOf(read())) === (await digestOf(target.read(there)))) return false;
     }
     if (there && !overwrite)

@@ -132,7 +132,7 @@ export async function runSource(program: SourceProgram, output: AttemptOutput, c
   await program.finish?.(emit, context);
 }
 
-/** Each record has an object of its own, because a program may use it after an `await`. */
+/** Each record is a separate object, because a program may use it after an `await`. */
 export class CutRecord implements InputRecord {
   readonly buffer: Uint8Array;
   readonly start: number;
@@ -150,7 +150,7 @@ export class CutRecord implements InputRecord {
 
   toString(): string {
     const text = this.bytes().toString('utf8');
-    // Otherwise different bytes that are no UTF-8 would become the same text.
+    // Escape invalid UTF-8, because different bytes would otherwise decode to the same text.
     return text.includes('\uFFFD') ? textOfBytes(this.bytes()) : text;
   }
 }

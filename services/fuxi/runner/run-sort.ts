@@ -1,6 +1,6 @@
 /**
- * The operator `sort` runs as two tasks with a range shuffle between them. The first sorts the parts of the input: it gives each record its key and leaves
- * the rest to the output of a shuffle. The second merges one range of keys and writes the records without their keys.
+ * The operator `sort` runs as two tasks with a range shuffle between them. The first computes each record's key, and lets the shuffle output sort the
+ * records. The second merges one range of keys and writes the records without their keys.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { RecordFormat } from '../../datasets/contract.ts';
@@ -86,7 +86,7 @@ function firstValue(group: Groups): Uint8Array {
   return group.value.subarray(group.valueStart, group.valueEnd);
 }
 
-/** Calls `take` for each record of an input, as the cutter shows it. For a program that may be asynchronous, see `runMap`. */
+/** Calls `take` with the cutter positioned on each record of an input. For a program that may be asynchronous, see `runMap`. */
 async function cutRecords(
   pieces: AsyncIterable<Piece>,
   format: RecordFormat,

@@ -1,4 +1,4 @@
-/** The globals that plain modules share with each other (plain-module.ts), and what must be done about them between two tasks. */
+/** The globals that plain modules share (plain-module.ts), and the checks and cleanup that they need between two tasks. */
 
 const NUMBERS = ['Int8', 'Uint8', 'Uint8Clamped', 'Int16', 'Uint16', 'Int32', 'Uint32', 'Float32', 'Float64', 'BigInt64', 'BigUint64'];
 export const SHARED_GLOBALS = [
@@ -9,7 +9,7 @@ export const SHARED_GLOBALS = [
   ...['Buffer', 'ArrayBuffer', 'DataView', ...NUMBERS.map((name) => `${name}Array`)],
 ];
 
-/** Their prototypes have no global name. */
+/** Instances of built-ins whose prototypes have no global name, such as iterators and generators. */
 const samples = (): object[] => [
   ...[[], '', new Map(), new Set(), new URLSearchParams()].map((each) => each[Symbol.iterator]()),
   ''.matchAll(/^/g),
@@ -19,8 +19,8 @@ const samples = (): object[] => [
 ];
 
 /**
- * Notes what the shared globals, the objects in `given`, and all objects below them are now.
- * @returns a function that says whether that still holds
+ * Takes a deep snapshot of the shared globals and of the objects in `given`.
+ * @returns a function that checks whether they are still unchanged
  */
 export function watchGlobals(given: readonly object[]): () => boolean {
   const all = globalThis as Record<string, unknown>;
@@ -37,7 +37,7 @@ export function watchGlobals(given: readonly object[]): () => boolean {
   };
 }
 
-/** Calls no getter. */
+/** Lists an object's prototype and own properties, without calling any getter. */
 function partsOf(object: object): unknown[] {
   const parts: unknown[] = [Object.getPrototypeOf(object), Object.isExtensible(object)];
   for (const key of Reflect.ownKeys(object)) {
@@ -48,8 +48,8 @@ function partsOf(object: object): unknown[] {
 }
 
 /**
- * Removes the bytes of earlier tasks from where a plain module could come across them: the last match of a regular expression, and the block from which Node
- * cuts small buffers. New blocks are zeros, because Tubo starts runners with `--zero-fill-buffers`.
+ * Clears data of earlier tasks that a plain module could read: the last RegExp match, and Node's pool for small buffers. A new pool is zeroed,
+ * because Tubo starts runners with `--zero-fill-buffers`.
  */
 export function forgetEarlierBytes(): void {
   /^/.exec('');

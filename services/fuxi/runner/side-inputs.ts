@@ -1,4 +1,4 @@
-/** Gives a command or module its side inputs: each is one file in the working directory, and has its name. */
+/** Writes each side input of a command or module to a file of the same name in the working directory. */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
@@ -24,7 +24,7 @@ export async function storeSideInputs(sideInputs: SideInputs, services: RunnerSe
         throw new FuxiError('InvalidJob', `the side input "${name}" has the name of a file of the task; rename one of them`, {
           cause: error,
         });
-      throw storageFailure(error, `store the side input "${name}" on this machine`);
+      throw storageFailure(error, `store the side input "${name}" on this host`);
     }
   }
 }

@@ -1,8 +1,10 @@
 /**
- * Starts the commands of a runner, one at a time. Node starts a process by copying its own page tables, which takes several times as long as a short command. So a
- * small Perl process does it. Unlike a shell, Perl adds no variables, and tells an exit code from a signal and from a program that is missing.
+ * A fork server that starts the commands of a runner, one at a time. Forking Node copies its page tables, which takes several times as long as a
+ * short command, so a small Perl process forks instead. Unlike a shell, Perl adds no environment variables, and distinguishes an exit code from a
+ * signal and from a missing program.
  *
- * Each command gets new pipes. The starter makes them, and the runner opens its ends in /proc. Without Perl or /proc, Node starts the commands.
+ * Each command gets new pipes. The starter creates them, and the runner opens its ends through /proc. Without Perl or /proc, Node spawns the
+ * commands.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
@@ -16,8 +18,8 @@ import { type CommandProcess, type CommandStart, type Exit, spawnCommand } from 
 import { ownPids } from './guard.ts';
 
 /**
- * For each command it prints three lines: the descriptors of the pipes, the pid, and the wait status with the errno of a failed start. Before the second it reads
- * the length of the request, and its words with NUL between them. 1031 is F_SETPIPE_SZ.
+ * For each command the script prints three lines: the pipes' descriptors, the pid, and the wait status with the errno of a failed start. Before the
+ * second line it reads the request's length, and then its NUL-separated words. 1031 is F_SETPIPE_SZ.
  */
 const PROGRAM = String.raw`$| = 1;
 for (my $ended = "";;) {
@@ -51,16 +53,16 @@ export class Starter {
   #works = process.platform === 'linux';
   #hasStarted = false;
 
-  /** `onLost`: the starter was killed, so nobody learns how its command ends. */
+  /** `onLost` is called if the starter dies, because the exit status of its command is then lost. */
   constructor(onLost: () => void) {
     this.#onLost = onLost;
   }
 
-  /** The command before must have exited. */
+  /** Starts a command. The previous command must have exited. */
   async start(start: CommandStart): Promise<CommandProcess> {
     const { command, directory, env, hasInput } = start;
     const words = [Number(hasInput), directory, command.length, ...command, ...Object.entries(env).flat()].map(String);
-    // Node refuses NUL with a message.
+    // The protocol can't carry NUL, so such a command goes to Node, which rejects it with a clear message.
     const pipes = this.#works && !words.some((word) => word.includes('\0')) && (await this.#openPipes(hasInput));
     if (!pipes) return spawnCommand(start);
     this.#hasStarted = true;
@@ -77,7 +79,7 @@ export class Starter {
     return { pid, stdin, stdout: stdout!, stderr: stderr!, exited, kill: () => isOver || !pid || sendSignal(pid, 'SIGKILL') };
   }
 
-  /** @returns the runner's ends of standard output, error and input; undefined if there can be no starter */
+  /** @returns the runner's ends of stdout, stderr and stdin, or undefined if the starter is unavailable */
   async #openPipes(hasInput: boolean): Promise<number[] | undefined> {
     const opened: number[] = [];
     try {

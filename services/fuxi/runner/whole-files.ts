@@ -3,7 +3,7 @@ import type { Piece } from '../../datasets/files/input-files.ts';
 export interface WholeFile {
   /** The path of the file, as the job names it. */
   path: string;
-  /** Can be read once. What the reader leaves is skipped. */
+  /** Can be iterated once. Pieces that the reader does not consume are skipped. */
   pieces: AsyncIterable<Piece>;
 }
 

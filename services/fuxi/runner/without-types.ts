@@ -35,7 +35,7 @@ export async function withoutTypes(file: string, directory: string): Promise<str
   return plain;
 }
 
-/** Throws an error that names the place of a mistake. @param file its name in stacks */
+/** Strips types with esbuild. Throws an error with the location of a syntax error. `file` is the name shown in stack traces. */
 export const toJavaScript = (source: string, file: string, loader: 'ts' | 'tsx'): string =>
   compiler().transformSync(source, { loader, format: 'esm', target: 'node20', sourcemap: 'inline', sourcefile: file }).code;
 

@@ -28,12 +28,12 @@ const TOKEN_MS = 15 * 60_000;
 const RENEW_MS = 5 * 60_000;
 /** If the input has more files than this, the token names their directories instead. */
 const FILES_MAX = 40;
-/** The same for objects. A token has at most 64 capabilities. */
+/** Like FILES_MAX, for objects. A token has at most 64 capabilities. */
 const OBJECTS_MAX = 8;
 const KEYS_MAX = 100;
 
 export interface RunningIdentity {
-  /** The newest one. */
+  /** The most recently issued identity. */
   readonly identity: AttemptIdentity;
   /** Call when the attempt has ended. `killed`: revoke the token, so that surviving processes can't write any more. */
   end(killed: boolean): void;
@@ -49,10 +49,10 @@ export interface AttemptIdentitiesOptions {
 
 export class AttemptIdentities {
   readonly #options: AttemptIdentitiesOptions;
-  /** The last list of splits or plan of a query that was read, because all batches of a task need the same one. */
+  /** The last splits file or query plan that was read, cached because all batches of a task need the same one. */
   #read: { path: string; content: Promise<unknown> } | undefined;
 
-  /** Identities by job run. */
+  /** Key pairs by job run. */
   readonly #keys = new Map<string, { keyPair: KeyPair; key: string }>();
 
   constructor(options: AttemptIdentitiesOptions) {
@@ -156,12 +156,12 @@ export class AttemptIdentities {
   }
 }
 
-/** Where an attempt that copies to Pangu writes: `part` is its private file. */
+/** The paths that an attempt writes when it copies to Pangu. `part` is its private file. */
 function copyPaths(program: Program, part: string): string[] {
   return 'operator' in program && program.operator === 'copy' && !isShared(program.to) ? [part, program.to] : [];
 }
 
-/** The objects, or what they are below if there are many. */
+/** The resource names of the objects, or of their common prefixes if there are many. */
 function objectResources(paths: readonly string[], cluster: string): string[] {
   const root = `pangu://${cluster}`;
   const resources = paths.map((path) => {

@@ -2,16 +2,16 @@
  * A container on this node: a directory and, while there is work for it, a runner process.
  *
  *     containers/<id>/pid        the runner's pid and start time, so that a restarted Tubo can kill it
- *                     work/      working directory, with the files of the package, or those sent with the job and those of the program directories
+ *                     work/      working directory: the package, or the job's uploaded files and those of the program directories
  *                     printed    a pipe: standard output and standard error of the runner (see runner/printed.ts)
  *                     scratch/   spills        tmp/   TMPDIR        programs/   modules fetched from Pangu
  *
- * A runner takes a third of a second of processor time to start, so it is kept for the next batch. It is replaced if it dies, or if an attempt failed, because
- * the program may have left bad state in memory or on disk. It serves other tasks with the same memory too:
+ * A runner takes a third of a second of CPU time to start, so it is kept for the next batch. It is replaced if it dies, or if an attempt failed,
+ * because the program may have left bad state in memory or on disk. Other tasks with the same memory limit can reuse it:
  *
- * - One that has only started commands or run operators has nothing of their programs in its memory, and serves those of any user.
+ * - A runner that has only started commands or run operators has no user code in its memory, and serves any user.
  * - Plain modules (runner/plain-module.ts) share a runner only with tasks of the same user. Other modules share none.
- * - Inside a fence, a runner serves only one job, and a module shares none.
+ * - Inside a sandbox, a runner serves only one job, and a module shares none.
  */
 import { chmod, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -45,9 +45,9 @@ export class Container {
   readonly #options: ContainerOptions;
   #runner: RunnerProcess | undefined;
   #group: ControlGroup | undefined;
-  /** A batch of the task whose files are in the container. */
+  /** A batch of the task whose files are currently in the container. */
   #served: BatchRequest | undefined;
-  /** Of the runner. `onlyUser`: unless it has served several. */
+  /** What the runner has run so far. `onlyUser` is undefined once it has served more than one user. */
   #past: { hadModule: boolean; onlyUser: string | undefined } = { hadModule: false, onlyUser: undefined };
   #image: ImageOfTask | undefined;
   #idle: NodeJS.Timeout | undefined;
@@ -58,7 +58,7 @@ export class Container {
     this.directory = options.directory;
   }
 
-  /** Whether its runner is idle and can serve this batch, although it has served another task. */
+  /** Whether the runner is idle and can be reused for this batch, although it has served another task. */
   canTakeOver(request: BatchRequest): boolean {
     return this.#idle !== undefined && this.#canServe(request);
   }
@@ -69,12 +69,12 @@ export class Container {
     const { job, program, resources } = request;
     if (this.#runner.isSpent || this.#served.resources.memoryMiB !== resources.memoryMiB) return false;
     const hasModule = this.#past.hadModule || 'module' in program;
-    // Another job must not run as the same user.
+    // Two jobs must not share a sandbox user.
     if (this.#options.fence) return this.#served.job.runId === job.runId && !hasModule;
     return !hasModule || this.#past.onlyUser === job.user;
   }
 
-  /** Whether it has the files of this task. A large task has several TaskMasters. */
+  /** Whether the container has this task's files. Compared by job and task, because a large task has several TaskMasters. */
   #isPrepared({ job, task }: BatchRequest): boolean {
     return this.#served?.job.runId === job.runId && this.#served.task === task;
   }
@@ -134,17 +134,17 @@ export class Container {
     if (this.#options.fence) await makeOpenDirectory(dirname(file));
   }
 
-  /** Where the commands of its task run, unless that is the root file system of the node. */
+  /** The image in which the task's commands run; undefined for the node's own root file system. */
   get image(): ImageOfTask | undefined {
     return this.#image;
   }
 
-  /** The user of its programs, inside a fence. */
+  /** The uid of the container's programs, if they run in a sandbox. */
   get uid(): number | undefined {
     return this.#options.fence?.uid;
   }
 
-  /** What its processes may use, and how to stop them. */
+  /** The container's memory limit, and a way to stop its processes when they exceed a limit. */
   get limited(): Limited {
     return {
       directory: this.directory,

@@ -52,7 +52,7 @@ export class Containers {
     }
   }
 
-  /** The container with an idle runner that can serve this batch, if there is one. */
+  /** Finds a container with an idle runner that can be reused for this batch. */
   #takeOver(request: BatchRequest): Held | undefined {
     for (const [id, held] of this.#held) {
       if (held.batch || !held.container.canTakeOver(request)) continue;
@@ -70,7 +70,7 @@ export class Containers {
     return new Set([...this.#held.values()].flatMap(({ container: { uid } }) => uid ?? []));
   }
 
-  /** Names of the directories of images in which commands may run. */
+  /** Directory names of the images that containers are using. */
   images(): string[] {
     return [...this.#held.values()].flatMap(({ container: { image } }) => (image ? [basename(dirname(image.root))] : []));
   }
