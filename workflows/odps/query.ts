@@ -1,6 +1,6 @@
 /**
- * A query that is too large for one process. The service that answers SQL cuts it into stages, and they run as the tasks of an ordinary job. So people see them in the
- * Temporal Web UI, and each stage is retried alone.
+ * Runs a query that is too large for one process. The SQL service splits it into stages, which run as the tasks of an ordinary job. So they show in
+ * the Temporal Web UI, and each stage is retried separately.
  */
 import {
   isCancellation,
@@ -64,7 +64,7 @@ export async function odpsQuery(document: unknown): Promise<JobResult> {
   }
 }
 
-/** Large files are only looked at in part. If a stage finds a value of another type, the query is planned again with that type. */
+/** Types of large files are inferred from samples. If a stage finds a value of another type, the query is planned again with that type. */
 async function run(query: QueryDocument, progress: QueryProgress, enter: Enter, types?: PlanRequest['types']): Promise<JobResult> {
   const { workflowId } = workflowInfo();
   const request = { id: workflowId, query, ...(types ? { types } : {}) };
@@ -81,7 +81,7 @@ async function run(query: QueryDocument, progress: QueryProgress, enter: Enter, 
   try {
     return (await handle.result()) as JobResult;
   } catch (error) {
-    // The service that has planned a query does this itself.
+    // If the service planned the query, it also does the replanning.
     const more = query.planned ? undefined : withAskedTypes(types ?? {}, rootOf(error).message);
     if (!more || !patched('plan-with-asked-types')) throw error;
     enter('planning');

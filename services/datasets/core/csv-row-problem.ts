@@ -1,6 +1,6 @@
 import type { CsvCells } from './csv-cells.ts';
 
-/** Why a row does not fit into a table with `width` columns; undefined if it does. Cells without text may be left over at its end. */
+/** Explains why a row does not fit a table of `width` columns, or returns undefined. Extra empty cells at the end are allowed. */
 export function rowProblem(cells: CsvCells, width: number): string | undefined {
   if (cells.problem) return `${cells.problem.message}, in column ${cells.problem.cell + 1}`;
   if (cells.count === width) return undefined;

@@ -1,21 +1,21 @@
 import { CsvCells, type CsvSyntax } from './csv-cells.ts';
 
-/** The longest row that is read, which is also that of JSON. Where a quote is never closed, the rest of the file would be one row. */
+/** Row size limit, for JSON too. Without it, an unclosed quote would turn the rest of the file into one row. */
 export const ROW_BYTES_MAX = 64 << 20;
 
-/** Cuts a file that comes in blocks into rows. */
+/** Splits a CSV file that arrives in blocks into rows. */
 export class CsvRows {
   readonly cells: CsvCells;
-  /** Of the table: the header is row 1. */
+  /** The current row number. The header is row 1. */
   row = 0;
   readonly #onRow: (bytes: Uint8Array) => void;
-  /** The beginning of a row that goes on in the next block. */
+  /** The start of a row that continues in the next block. */
   #rest: Uint8Array[] = [];
   #restBytes = 0;
-  /** Do not look for the end of a long row again before its length has doubled. */
+  /** A long, incomplete row is parsed again only once its buffered length has doubled. */
   #triedBytes = 0;
 
-  /** @param onRow reads the row from `cells`; the bytes are those that its cells refer to */
+  /** @param onRow called for each row, with the bytes that `cells` refers to */
   constructor(syntax: CsvSyntax, onRow: (bytes: Uint8Array) => void) {
     this.cells = new CsvCells(syntax);
     this.#onRow = onRow;

@@ -1,6 +1,6 @@
 /**
- * Finds out from the beginning of a CSV file how it is written: what separates its cells, how quotes in a value are marked, and where the table begins.
- * Each way is tried on the rows, and the one that gives rows of equal length counts. Spreadsheets put a title above the table, or the line `sep=;`.
+ * Sniffs a CSV file's dialect from its beginning: the delimiter, the quote escape, and where the table starts. Each candidate is tried, and the one
+ * that gives rows of equal length wins. Spreadsheets may put a title or the line `sep=;` above the table.
  */
 import type { TableOptions } from '../contract.ts';
 import { CsvCells, type CsvSyntax } from './csv-cells.ts';
@@ -9,13 +9,13 @@ import { type FirstRow, PREAMBLE_ROWS_MAX, preambleRows } from './preamble.ts';
 
 export interface CsvStart {
   syntax: CsvSyntax;
-  /** Bytes above the table. */
+  /** Bytes to skip before the table starts. */
   skip: number;
-  /** How many of the lines there have text. */
+  /** Number of non-blank lines before the table. */
   titles: number;
   /** The first rows of the table. */
   rows: string[][];
-  /** How many cells a row has. */
+  /** Cells per row. */
   width: number;
   /** The first row is a header. */
   header: boolean;
@@ -23,12 +23,12 @@ export interface CsvStart {
 
 const DELIMITERS = [',', ';', '\t', '|'];
 const SEPARATOR_LINE = /^"?sep=(.)"?\r?\n/;
-/** As many bytes tell how a file is written, unless its first rows are longer. */
+/** Bytes used to sniff the dialect, unless the first rows are longer. */
 export const CSV_START_BYTES = 64 << 10;
 
 interface Known {
   named: ReadonlySet<string>;
-  /** Only a table with a header can have lines above it. */
+  /** Whether a preamble is possible, which it is only above a header. */
   hasPreamble: boolean;
 }
 
@@ -38,7 +38,7 @@ interface Row extends FirstRow {
 
 /**
  * @param bytes the beginning of the file, without a byte-order mark
- * @param isWhole whether that is all of it
+ * @param isWhole whether `bytes` is the whole file
  * @param named see `isHeader`
  */
 export function csvStart(
@@ -58,7 +58,7 @@ export function csvStart(
     return hasBackslash && plain.problems > 0 ? [plain, tryOut(table, isWhole, { delimiter, backslash: true }, known)] : [plain];
   });
   const regular = tries.filter(({ share, width }) => width > 1 && share > 0.5);
-  // Where no two rows are alike, a header still shows what separates cells. The rows are refused later, with their places.
+  // If the rows all differ in length, a header still reveals the delimiter. The rows are refused later, with their numbers.
   const headed = tries.filter(({ start }) => start.header && start.rows[0]!.length > 1);
   const [best] = (regular.length > 0 ? regular : headed).sort(better);
   const plain = best ?? oneColumn(table, isWhole, hasBackslash, known);
@@ -66,7 +66,7 @@ export function csvStart(
   return { ...found.start, skip: skip + found.start.skip };
 }
 
-/** Most cells begin with a space. Those in quotes don't. */
+/** Whether most cells start with a space. Quoted cells never do. */
 function isPadded({ syntax, rows }: CsvStart): boolean {
   const cells = rows.flatMap((row) => row.slice(1)).filter((cell) => cell !== '');
   return /\S/.test(syntax.delimiter) && 2 * cells.filter((cell) => cell.startsWith(' ')).length > cells.length;
@@ -75,10 +75,10 @@ function isPadded({ syntax, rows }: CsvStart): boolean {
 interface Try {
   start: CsvStart;
   width: number;
-  /** Of the rows that are as long as most. */
+  /** Fraction of the rows that have the most common width. */
   share: number;
   problems: number;
-  /** Commas are only in numbers, such as 1,5. */
+  /** Commas occur only inside numbers, such as 1,5. */
   decimalCommas: boolean;
 }
 
@@ -91,7 +91,7 @@ function tryOut(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { named,
   for (const { cells } of rows) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
   let [width] = [...counts].sort((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? [0];
   let above = syntax.delimiter === '' || !hasPreamble ? 0 : preambleRows(rows, width, named);
-  // Where a short table has a long title, most rows are those of the title.
+  // If a short table has a long preamble, the most common width is the preamble's.
   const widest = Math.max(0, ...counts.keys());
   const aboveWidest = widest > width && hasPreamble ? preambleRows(rows, widest, named) : 0;
   if (aboveWidest > 0 && (width === 1 || rows.slice(aboveWidest).every(({ cells }) => cells.length === widest)))

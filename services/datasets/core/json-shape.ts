@@ -1,23 +1,23 @@
-/** What JSON values look like, and the type in DuckDB that holds all of them. */
+/** Accumulates the shape of JSON values, and infers a DuckDB type that holds all of them. */
 import { ColumnKinds } from './column-kinds.ts';
 import { DOUBLE, kindsOf } from './value-kinds.ts';
 
-/** A longer text is nothing else. */
+/** A longer string can only be text. */
 const KIND_LENGTH_MAX = 64;
 const kindsOfText = (text: string): number => {
   const bytes = Buffer.from(text.slice(0, KIND_LENGTH_MAX));
   return bytes.length === 0 ? 0 : kindsOf(bytes, 0, bytes.length);
 };
 
-/** An object with more keys than this has data as keys, such as dates. So it is a MAP. */
+/** An object with more keys probably uses data as keys, such as dates, so it becomes a MAP. */
 const KEYS_MAX = 200;
-/** Marks a number that was put into quotes, so that all of its digits are seen. */
+/** Marks a number that was quoted before parsing, to preserve all its digits. */
 const NUMBER = '\uE000';
 const TEXTS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-/** JavaScript's numbers hold fewer digits. */
+/** Too many digits for a JavaScript number. */
 const LONG_NUMBER = /\d{16}/;
 
-/** Python writes the first, and people leave the second. DuckDB reads both. */
+/** Matches strings, NaN and Infinity (as Python writes them), and trailing commas. DuckDB accepts all of these. */
 const TEXTS_AND_ODDITIES = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\b(?:NaN|Infinity|inf)\b|,(?=\s*[}\]])/gi;
 
 export function parseWithDigits(text: string): unknown {
@@ -40,7 +40,7 @@ export class JsonShape {
   #booleans = 0;
   readonly #numbers = new ColumnKinds();
   #hasPoint = false;
-  /** A DOUBLE would change one of the numbers. */
+  /** A number is too long for a DOUBLE to hold exactly. */
   #isLong = false;
   readonly #texts = new ColumnKinds();
   #lists = 0;
@@ -102,7 +102,7 @@ export class JsonShape {
     return this.#numbers.values > 0;
   }
 
-  /** @param loose with types whose values come back in another spelling */
+  /** @param loose also allows types that change the values' formatting */
   type(loose = false): string {
     const { type, also } = this.#numbers.type;
     switch (this.#values) {
@@ -111,7 +111,7 @@ export class JsonShape {
       case this.#booleans:
         return 'BOOLEAN';
       case this.#numbers.values:
-        // JSON doesn't tell 1.1 from 1.10, but the digits of a long number matter.
+        // In JSON, 1.1 and 1.10 are the same, but the digits of a long number must be kept.
         if (type === 'BIGINT') return type;
         return this.#hasPoint && !this.#isLong ? 'DOUBLE' : loose ? (also ?? type) : 'VARCHAR';
       case this.#texts.values:
@@ -121,7 +121,7 @@ export class JsonShape {
       case this.#objects:
         return this.#objectType(loose);
       default:
-        // As JSON, a text would be in quotes, and never equal to what a query compares it with.
+        // Mixed scalars become VARCHAR. As JSON, strings would keep their quotes and never equal a query's literals.
         return this.#lists + this.#objects === 0 ? 'VARCHAR' : 'JSON';
     }
   }
@@ -140,7 +140,7 @@ export class JsonShape {
       return `MAP(VARCHAR, ${all.type(loose)})`;
     }
     const names = new Set([...this.fields.keys()].map((key) => key.toLowerCase()));
-    // DuckDB can't tell such keys apart.
+    // DuckDB's structs can't have empty keys, or keys that differ only in case.
     if (names.size < this.fields.size || names.has('')) return 'JSON';
     return `STRUCT(${[...this.fields].map(([key, shape]) => `"${key.replaceAll('"', '""')}" ${shape.type(loose)}`).join(', ')})`;
   }

@@ -1,11 +1,11 @@
-/** Cuts JSON text into its values, whether each has a line of its own, as is usual for tables, or they are in one list or on several lines each. */
+/** Splits JSON text into top-level values, whether they are one per line, in one array, or spread over several lines each. */
 
 const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE] = [0x22, 0x5c, 0x5b, 0x5d, 0x7b, 0x7d];
 
 export class JsonValues {
-  /** Every value so far is on a line of its own. */
+  /** Every value so far is on its own line. */
   areLines = true;
-  /** The beginning of a value that goes on in the next part, and how far it was read. */
+  /** The start of a value that continues in the next part, and how much of it has been scanned. */
   #rest: Uint8Array = Buffer.alloc(0);
   #read = 0;
   #depth = 0;
@@ -21,12 +21,12 @@ export class JsonValues {
     return this.#isList === undefined;
   }
 
-  /** Such as `[]` of a day without data. */
+  /** Whether the file is one array, possibly an empty `[]`. */
   get isList(): boolean {
     return this.#isList === true;
   }
 
-  /** A value has begun and not ended. */
+  /** Whether a value is still incomplete. */
   get isOpen(): boolean {
     return this.#depth > 0;
   }

@@ -1,21 +1,21 @@
 /**
- * Finds out whether all values of a column are numbers in one regional spelling, such as `1.234,50`. Every spelling is possible at first, and each value
- * rules some out. `1,234` alone leaves two that mean different numbers, and then the column is ambiguous.
+ * Detects whether all values of a column are numbers in one locale format, such as `1.234,50`. Every format starts as a candidate, and each value
+ * rules some out. `1,234` alone leaves two that mean different numbers, which makes the column ambiguous.
  */
 import type { NumberSpelling } from '../contract.ts';
 import { DECIMAL, DECIMAL_DIGITS_MAX, decimalsOf, digitsOf, INTEGER } from './value-kinds.ts';
 
 const SPACES = [' ', '\u00a0', '\u202f'];
-/** Where several give the same numbers, the first one is taken. */
+/** If several formats give the same numbers, the first is used. */
 const SPELLINGS: readonly NumberSpelling[] = [
   ...['.', ...SPACES].map((thousands) => ({ decimal: ',', thousands })),
   ...[',', "'", '’', ...SPACES].map((thousands) => ({ decimal: '.', thousands })),
 ];
 const WIDE_DIGITS_MAX = 38;
-/** Digits and their separators. */
+/** Longest number considered, including separators. */
 const BYTES_MAX = 80;
 
-/** A regular expression for all numbers in a spelling. `007` is none. @param fraction for the digits after the decimal separator */
+/** A regular expression for numbers in a format. It rejects `007`. @param fraction the pattern after the decimal separator */
 export function numberPattern({ decimal, thousands }: NumberSpelling, fraction = '[0-9]+'): string {
   const grouped = thousands === '' ? '' : `|[1-9][0-9]{0,2}(?:[${thousands}][0-9]{3})+`;
   return `[-+]?(0|[1-9][0-9]*${grouped})(?:[${decimal}](${fraction}))?`;
@@ -24,7 +24,7 @@ export function numberPattern({ decimal, thousands }: NumberSpelling, fraction =
 const PATTERNS = SPELLINGS.map((spelling) => new RegExp(`^ *${numberPattern(spelling)} *$`));
 
 interface Candidate {
-  /** In `SPELLINGS`. */
+  /** Index into `SPELLINGS`. */
   index: number;
   /** The most digits before and after the decimal separator. */
   digits: number;
@@ -33,16 +33,16 @@ interface Candidate {
 
 export interface SpelledNumbers {
   spelling: NumberSpelling;
-  /** In DuckDB. It holds every value exactly. */
+  /** A DuckDB type that holds every value exactly. */
   type: string;
 }
 
 export class NumberSpellings {
   #candidates: Candidate[] = SPELLINGS.map((_, index) => ({ index, digits: 0, decimals: 0 }));
-  /** This counts the digits of plain integers, which fit every spelling. */
+  /** Most digits of a plain integer, which fits every format. */
   #digits = 0;
 
-  /** @param kinds of the value, see `kindsOf`. They spare most plain numbers the regular expressions */
+  /** @param kinds the value's kinds from `kindsOf`, which let most plain numbers skip the regular expressions */
   add(kinds: number, bytes: Uint8Array, start: number, end: number): void {
     if (this.#candidates.length === 0) return;
     if ((kinds & INTEGER) !== 0) this.#digits = Math.max(this.#digits, digitsOf(kinds));
@@ -69,13 +69,13 @@ export class NumberSpellings {
     });
   }
 
-  /** The values are other numbers with a decimal point than with a decimal comma. */
+  /** Whether the values mean different numbers with a decimal point than with a decimal comma. */
   get isAmbiguous(): boolean {
     const separators = new Set(this.#candidates.map(({ index }) => SPELLINGS[index]!.decimal));
     return separators.size > 1 && this.#candidates.some(({ decimals }) => decimals > 0);
   }
 
-  /** @param decimal the decimal separator of an ambiguous column, if other columns show it */
+  /** @param decimal the separator to assume for an ambiguous column, if other columns reveal it */
   numbers(decimal?: string): SpelledNumbers | undefined {
     const found = this.#candidates.find(({ index }) => !this.isAmbiguous || SPELLINGS[index]!.decimal === decimal);
     if (!found) return undefined;

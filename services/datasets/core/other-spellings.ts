@@ -1,6 +1,6 @@
 /**
- * Columns of dates and numbers that are text, because their values are written in another way than SQL does, or because of a word among them. Compared as they are, they would give wrong answers
- * without an error. So people are told how to make dates and numbers of them.
+ * Hints for columns of dates or numbers that are text because of a non-SQL format or a stray word. Comparing them as text would silently give wrong
+ * answers, so the user is told how to convert them.
  */
 import type { TableColumn } from '../contract.ts';
 import { sqlName } from './sql-name.ts';
@@ -16,20 +16,20 @@ const MONTHS = ['January', 'February', 'March', 'April', 'May', 'June', 'July', 
 
 interface Meaning {
   is: string;
-  /** In SQL, with `?` for the column. Several if nobody can tell. */
+  /** SQL conversions, with `?` for the column. There are several if the format is ambiguous. */
   write: string[];
 }
 
-/** What people write where a value is missing, or in front of a sum. */
+/** Placeholders for missing values, and labels of total rows. */
 const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?.]+|(grand |sub)?total:?|sum|summe|gesamt|合计|总计)$/i;
 
-/** Stands in the place of an example, for a column such as `1.000`. */
+/** Used instead of an example value for a column such as `1.000`. */
 export const AMBIGUOUS_POINTS = 'its points, which can separate thousands or decimals in a table with decimal commas';
 const POINTS: Meaning = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
 
 /**
- * @param because a value of the column, and where it is: `"1,5" in /a.csv, row 2`
- * @param before the type of the values above it
+ * @param because an example value and its location: `"1,5" in /a.csv, row 2`
+ * @param before the type of the preceding values
  */
 export function spellingNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
   if (because === AMBIGUOUS_POINTS) return `${column}: text, because of ${because}; to compare it, write ${waysOf(column, POINTS)}`;
@@ -39,7 +39,7 @@ export function spellingNote(column: string, because: string, before?: 'DOUBLE' 
   return `${column}: text, because ${because} ${meaning.is}; to compare it, write ${waysOf(column, meaning)}`;
 }
 
-/** Why a query cannot calculate with a column of text, and what it can do. */
+/** Explains why a query can't calculate with a text column, and suggests a conversion. */
 export function textNote({ name, because = '' }: TableColumn, wanted: 'DOUBLE' | 'TIMESTAMP'): string {
   const value = exampleIn(because);
   const meaning = dateIn(value) ?? numberIn(value);
@@ -51,7 +51,7 @@ export function textNote({ name, because = '' }: TableColumn, wanted: 'DOUBLE' |
 
 const waysOf = (column: string, { write }: Meaning): string => write.map((way) => way.replace('?', () => sqlName(column))).join(' or ');
 
-/** @param because a value in quotes, and where it is */
+/** Extracts the example value. @param because a quoted value and its location */
 export const exampleIn = (because: string): string => valueIn(because).trim();
 
 function valueIn(because: string): string {
@@ -61,7 +61,7 @@ function valueIn(because: string): string {
 
 export const looksLikeDate = (value: string): boolean => dateIn(value) !== undefined;
 
-/** Not `try_cast`, which would also drop numbers in another spelling without a word. */
+/** Suggests `nullif` rather than `try_cast`, which would also silently drop numbers in another format. */
 const wordAmong = (because: string, type: 'DOUBLE' | 'TIMESTAMP'): Meaning => ({
   is: `is none of the ${type === 'DOUBLE' ? 'numbers' : 'dates'} above it`,
   write: [`nullif(?, '${valueIn(because)}')::${type.toLowerCase()}`],
@@ -73,7 +73,7 @@ function dateIn(value: string): Meaning | undefined {
   if (named && MONTHS.some((month) => [month, month.slice(0, 3)].some((name) => name.toLowerCase() === word)))
     return { is: 'is a date with a name in it', write: [`strptime(?, '${value.replace(...named)}')`] };
   const [, first, mark, second, year, gap = '', clock, seconds, half] = DAY.exec(value) ?? [];
-  // With points and two digits, it can be a version.
+  // With dots and a two-digit year, it may be a version number.
   if (!first || !second || !year || (year.length === 2 && mark !== '/')) return undefined;
   const [a, b] = [Number(first), Number(second)];
   const time = clock ? `${gap}${half ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${half ? half.replace(/[ap]m/i, '%p') : ''}` : '';
@@ -91,7 +91,7 @@ const isDay = (day: number, month: number): boolean => day >= 1 && day <= 31 && 
 
 const COMMA = "replace(?, ',', '.')::double";
 const NO_COMMAS = "replace(?, ',', '')::double";
-/** It removes only separators before three digits, so that a stray 1.5 does not become 15. */
+/** Removes only separators that precede three digits, so that a stray 1.5 does not become 15. */
 const GROUPS_AND_COMMA = "replace(regexp_replace(?, '[^0-9,+-]([0-9]{3})', '\\1', 'g'), ',', '.')::double";
 
 function numberIn(value: string): Meaning | undefined {

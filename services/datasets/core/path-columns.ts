@@ -1,12 +1,12 @@
-/** Directories can say values of all rows in them, as in `logs/year=2026/month=1/a.csv`. Hive, Spark and DuckDB write and read them. */
+/** Hive-style partitioning: directories give column values for all rows in them, as in `logs/year=2026/month=1/a.csv`. */
 import type { TableColumn } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
 import { kindsOf } from './value-kinds.ts';
 
-/** What these programs write for null. */
+/** The directory value for null in Hive, Spark and DuckDB. */
 const NULL = '__HIVE_DEFAULT_PARTITION__';
 
-/** The columns that all paths have. They are text, unless each value comes back as it is written: `01` is text. */
+/** The columns that all paths have. A column is typed only if every value round-trips, so `01` stays text. */
 export function pathColumns(paths: readonly string[]): TableColumn[] {
   const found = paths.map(valuesIn);
   const [first = new Map<string, string | null>()] = found;
@@ -15,7 +15,7 @@ export function pathColumns(paths: readonly string[]): TableColumn[] {
     const kinds = new ColumnKinds();
     const values = [...new Set(found.flatMap((each) => each.get(name) ?? []))];
     for (const value of values) kinds.add(kindsOf(Buffer.from(value), 0, Buffer.byteLength(value)));
-    // Months, days and hours.
+    // Zero-padded months, days and hours can still be used as numbers.
     const arePadded = kinds.isText && values.every((value) => /^\d\d?$/.test(value));
     return { name, ...kinds.type, ...(arePadded ? { also: 'BIGINT' } : {}), isOfPath: true };
   });
@@ -36,6 +36,6 @@ function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    return text; // a percent sign that stands for itself
+    return text; // a literal percent sign
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Finds the lines above a table: a title, or what a bank writes about the account. They are left out, so more than a plain title needs good evidence. Without
- * it the file is read from its first line, and refused if its rows don't fit.
+ * Detects a preamble above a table, such as a title or a bank's account details. Preambles are skipped, so anything beyond a plain title needs strong
+ * evidence. Without it, the file is read from its first line, and refused if its rows don't fit.
  */
 import { isColumnName, isHeader, isValue, namesTypedValues } from './header.ts';
 import { isSpelledNumber } from './number-spellings.ts';
@@ -26,17 +26,17 @@ export function preambleRows(rows: readonly FirstRow[], width: number, named: Re
   if (rows[1]?.cells.length === width && canBeHeader(1) && isSentence(rows[0]!, rows[1], named)) return 1;
   const header = rows.findIndex((row) => row.cells.length === width && filled(row).length === most);
   if (canBeHeader(header) && arePlainLines(rows.slice(0, header), rows[header]!, below(header), named)) return header;
-  // Lines with text in one cell are a title above any header.
+  // Lines with a single non-empty cell count as a title above any header.
   const first = rows.findIndex((row) => filled(row).length > 1);
   return rows[first]!.cells.length === width && canBeHeader(first) ? first : 0;
 }
 
-/** Whether lines with several cells are text or pairs of a label and a value, and no part of a table. */
+/** Whether the lines with several cells are prose or label-value pairs, rather than part of a table. */
 function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: readonly string[][], named: ReadonlySet<string>): boolean {
   const names = filled(header);
   const lines = above.filter((row) => filled(row).length > 1);
   if (lines.some((row) => filled(row).length >= names.length || row.cells[0]!.trim() === '' || isValue(row.cells[0]!))) return false;
-  // Lines as wide as the table can be its header and rows with empty cells.
+  // Lines as wide as the table could be its real header, and rows with empty cells.
   const widest = Math.max(...lines.map((row) => filled(row).length));
   const isApart = header.isBelowBlank || lines.every((row) => row.cells[0]!.trim().endsWith(':'));
   const isWider = 2 * below.filter((cells) => filled({ cells }).length > widest).length > below.length;
@@ -62,11 +62,11 @@ function isSentence(title: FirstRow, header: FirstRow, named: ReadonlySet<string
   return isSpaced(title) && !isSpaced(header) && hasNames && !filled(title).every((cell) => isName(cell) || isValue(cell));
 }
 
-/** Banks put the opening and closing balance above the bookings. */
+/** Bank statements put the opening and closing balance above the transactions. */
 const isSummary = (lines: readonly FirstRow[], header: FirstRow): boolean =>
   header.isBelowBlank && lines.some(({ cells }) => /balance|saldo|kontostand|solde/i.test(cells[0]!));
 
-/** Such lines are a small table of their own. */
+/** Whether the lines form a small table of their own, with names above numbers. */
 const namesNumbers = (first: readonly string[], others: readonly string[][]): boolean =>
   others.length > 1 &&
   !first[0]!.endsWith(':') &&

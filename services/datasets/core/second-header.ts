@@ -5,9 +5,9 @@ import { isHeader } from './header.ts';
 import { kindsOf } from './value-kinds.ts';
 
 /**
- * Whether a row in the middle of a file looks like a header. Then the file has two tables, or was put together from several files. The row is still read as
- * data, and the job says so.
- * @param kinds what the columns held so far
+ * Whether a row in the middle of a file looks like a header, as when a file has two tables or was concatenated. The row is still read as data, with a
+ * notice.
+ * @param kinds what the columns have held so far
  */
 export function isSecondHeader(cells: CsvCells, bytes: Uint8Array, { header, rows }: CsvStart, kinds: readonly ColumnKinds[]): boolean {
   const first = header ? rows[0]! : [];

@@ -8,6 +8,6 @@ const KEYWORDS = new Set(
    union unique unpack unpivot using variadic verbose when where window with`.split(/\s+/),
 );
 
-/** A column as advice names it: in quotes only where SQL needs them. */
+/** A column name for use in hints, quoted only if SQL requires it. */
 export const sqlName = (name: string): string =>
   /^[a-z_][a-z0-9_]*$/i.test(name) && !KEYWORDS.has(name.toLowerCase()) ? name : `"${name.replaceAll('"', '""')}"`;

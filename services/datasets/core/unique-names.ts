@@ -11,7 +11,7 @@ export function uniqueNames(written: readonly string[]): string[] {
 
 const SHOWN_MAX = 10;
 
-/** Without this note, a query that names the second column would get the first one in silence. */
+/** Without this notice, a query that names the second column would silently get the first. */
 export function renamedNotes(written: readonly string[], names: readonly string[]): string[] {
   const renamed = written.flatMap((name, i) => (name === names[i] ? [] : [`${name} has become ${names[i]}`]));
   const more = renamed.length > SHOWN_MAX ? `, and ${renamed.length - SHOWN_MAX} more` : '';

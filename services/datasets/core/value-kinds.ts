@@ -1,22 +1,22 @@
 /**
- * What a value in a text file can be, besides text. A column gets a type only if each of its values comes back exactly as it was written. So `1.10` is no
- * number that DuckDB would print as `1.1`, and `8:30` is no time.
+ * Classifies the values of text files. A column gets a type only if every value round-trips exactly: `1.10` is not a DOUBLE, which DuckDB would print
+ * as `1.1`, and `8:30` is not a TIME.
  *
- * The kinds of a value are bits. What a column can be is what all its values can be.
+ * A value's kinds are a bit set, and a column's kinds are the intersection over its values.
  */
 
-/** A whole number that fits into 64 bits. */
+/** An integer that fits in 64 bits. */
 export const INTEGER = 1;
-/** A number with a fixed number of decimals, such as a price. Whole numbers count too: 5 and 5.0 are the same number. */
+/** A fixed-point number, such as a price. Integers count too: 5 and 5.0 are the same number. */
 export const DECIMAL = 2;
-/** A number as DuckDB writes a DOUBLE: 1.5, 1e-05. Whole numbers count too. */
+/** A number formatted as DuckDB prints a DOUBLE: 1.5, 1e-05. Integers count too. */
 export const DOUBLE = 4;
 export const BOOLEAN = 8;
 export const DATE = 16;
 export const TIMESTAMP = 32;
 export const TIME = 64;
 
-/** These would come back in another spelling. Such values are text, unless a query calculates with them. */
+/** The `AS_` kinds parse as the type but don't round-trip. Such values stay text, unless a query calculates with them. */
 export const AS_INTEGER = 128;
 export const AS_NUMBER = 256;
 export const AS_BOOLEAN = 512;
@@ -26,17 +26,17 @@ export const AS_TIME = 4096;
 
 export const ANY_KIND = 8191;
 
-/** Of a number with decimals, bits 16 to 21 have how many, and bits 22 to 27 how many digits are before the point. */
+/** Bits 16 to 21 hold a number's decimal places, and bits 22 to 27 its digits before the decimal point. */
 const DECIMALS_SHIFT = 16;
 const DIGITS_SHIFT = 22;
 export const decimalsOf = (kinds: number): number => (kinds >>> DECIMALS_SHIFT) & 63;
 export const digitsOf = (kinds: number): number => (kinds >>> DIGITS_SHIFT) & 63;
-/** All decimals are 0, as in 5.00. So it is the same number as 5, however many there are. */
+/** The fraction is all zeros, as in 5.00, so the value equals the integer. */
 export const WHOLE = 1 << 28;
 
-/** As many digits as DuckDB's quick decimals have. */
+/** Precision of DuckDB's fast, 64-bit decimals. */
 export const DECIMAL_DIGITS_MAX = 18;
-/** A number with as many digits has one shortest spelling as a DOUBLE. */
+/** Any number with this many digits round-trips through a DOUBLE. */
 const DOUBLE_DIGITS_MAX = 15;
 /** A longer value is text. */
 const LENGTH_MAX = 48;
@@ -48,11 +48,11 @@ const ZERO = 0x30;
 const NINE = 0x39;
 const isDigit = (byte: number): boolean => byte >= ZERO && byte <= NINE;
 
-/** Each byte with which a value that is not text can begin: digits, signs, a point, and the letters of true, false, NaN and so on. */
+/** Bytes that can start a non-text value: digits, signs, a dot, and the first letters of true, false, NaN and so on. */
 const BEGINS = new Uint8Array(256);
 for (const character of ' 0123456789+-.tfTFyYnNiI') BEGINS[character.charCodeAt(0)] = 1;
 
-/** The kinds of a value that is not empty; 0 for a text. */
+/** The kinds of a non-empty value; 0 for plain text. */
 export function kindsOf(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start]!;
   if (BEGINS[first] === 0 || end - start > LENGTH_MAX) return 0;
@@ -86,13 +86,13 @@ export function kindsOf(bytes: Uint8Array, start: number, end: number): number {
   if (digits + decimals <= DECIMAL_DIGITS_MAX) kinds |= DECIMAL | (decimals << DECIMALS_SHIFT) | (digits << DIGITS_SHIFT);
   if (isWhole) return kinds | WHOLE | (digits <= DOUBLE_DIGITS_MAX ? DOUBLE : 0);
   const isShortest = bytes[end - 1] !== ZERO;
-  // A small number has an exponent: 1e-05.
+  // DuckDB prints a small number with an exponent: 1e-05.
   const isSmall = digits === 1 && bytes[digitsStart] === ZERO && decimals > 4;
   if (isShortest && (digits + decimals > DOUBLE_DIGITS_MAX || isSmall)) return kinds | doubleKind(textOf(bytes, start, end));
   return isShortest ? kinds | DOUBLE : kinds;
 }
 
-/** Of a value in a column that is text for another reason: whether it is a whole number, and how it is written. */
+/** For a value in a column that is already text: whether it is an integer, and whether it is written as 5 or as 5.0. */
 export function wholeKinds(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start] === MINUS ? start + 1 : start;
   let at = first;
@@ -107,7 +107,7 @@ function isZero(bytes: Uint8Array, start: number, end: number): boolean {
   return true;
 }
 
-/** Most values with a dash after digits are such as 2024-12-31. Regular expressions take much longer. */
+/** Fast path for dates such as 2024-12-31, the most common values with a dash after digits. Regular expressions are much slower. */
 function plainDateKinds(bytes: Uint8Array, start: number, end: number): number | undefined {
   if (end - start !== 10 || bytes[start + 4] !== MINUS || bytes[start + 7] !== MINUS) return undefined;
   const number = (at: number, digits: number): number => {
@@ -119,7 +119,7 @@ function plainDateKinds(bytes: Uint8Array, start: number, end: number): number |
   return DATE | AS_TIMESTAMP | AS_ZONED_TIMESTAMP;
 }
 
-/** Compares with 9223372036854775807, the largest such number. Nobody counts to the one number that only fits with a sign. */
+/** Compares the digits with the largest 64-bit integer. The one extra negative value is not worth handling. */
 function fitsIn64Bits(bytes: Uint8Array, start: number, end: number): boolean {
   return textOf(bytes, start, end) <= '9223372036854775807';
 }
@@ -132,7 +132,7 @@ const textOf = (bytes: Uint8Array, start: number, end: number): string => {
 
 const doubleKind = (text: string): number => (asDuckDbWrites(Number(text)) === text ? DOUBLE : 0);
 
-/** The spelling of a DOUBLE in DuckDB: the shortest one that is read as the same number. */
+/** Formats a DOUBLE as DuckDB does: the shortest text that parses back to the same number. */
 export function asDuckDbWrites(value: number): string {
   const [digits, exponentText] = value.toExponential().split('e') as [string, string];
   const exponent = Number(exponentText);
@@ -150,7 +150,7 @@ const LOOSE_TIMESTAMP =
 const LOOSE_NUMBER = /^[+-]?(?!0\d)(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$|^[+-]?(nan|inf|infinity)$/i;
 const LOOSE_BOOLEAN = /^(true|false|t|f|yes|no|y|n)$/i;
 
-/** Of what is no plain number. */
+/** The slow path, for values that are not plain numbers. */
 function unusualKinds(bytes: Uint8Array, start: number, end: number): number {
   const written = textOf(bytes, start, end);
   const text = written.trim();
@@ -158,7 +158,7 @@ function unusualKinds(bytes: Uint8Array, start: number, end: number): number {
   return spaces & kindsOfText(text);
 }
 
-/** Numbers with spaces around them, as in columns of equal width, are numbers for a query that calculates. */
+/** The only kinds allowed for values with surrounding spaces, as in fixed-width columns. */
 const LOOSE = AS_INTEGER | AS_NUMBER | AS_BOOLEAN | AS_TIMESTAMP | AS_ZONED_TIMESTAMP | AS_TIME;
 
 function kindsOfText(text: string): number {

@@ -1,10 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import { DatasetError } from '../contract.ts';
 
-/** The encoding that Windows uses in western countries. It has all letters of Latin-1. */
+/** The Western European encoding of Windows. It has all letters of Latin-1. */
 export const WESTERN = 'windows-1252';
 
-/** Text of another encoding as UTF-8. */
+/** Transcodes text from `encoding` to UTF-8. */
 export async function* decoded(parts: AsyncIterable<Uint8Array>, encoding: string | undefined): AsyncGenerator<Uint8Array> {
   if (encoding === undefined) return yield* parts;
   const decoder = new TextDecoder(encoding);
@@ -19,7 +19,7 @@ function asBytes(text: string): Uint8Array {
   return bytes;
 }
 
-/** @param part of a text, which can begin and end within a character */
+/** Whether a part of a text is valid UTF-8. It may start or end in the middle of a character. */
 export function hasUtf8(part: Uint8Array): boolean {
   let [start, end] = [0, part.length];
   while (start < 3 && start < end && (part[start]! & 0xc0) === 0x80) start++;
@@ -32,16 +32,16 @@ export function hasUtf8(part: Uint8Array): boolean {
   return isUtf8(part.subarray(start, end));
 }
 
-/** Of the bytes from 0x80 to 0x9f, those that western text has: the euro sign, quotes, dashes and a few letters. */
+/** Non-ASCII bytes plausible in western text. From 0x80 to 0x9f, only the euro sign, quotes, dashes and a few letters count. */
 const WESTERN_BYTES = /^[\x80\x85\x8a\x8c\x8e\x91-\x97\x99\x9a\x9c\x9e\xa0-\xff]+$/;
 const WESTERN_SHARE_MIN = 0.8;
 
-/** Whether text that is not UTF-8 looks western: bytes above ASCII stand alone, or two of them stand in a word. Chinese and Russian have longer runs. */
+/** Whether non-UTF-8 text looks like Windows-1252: non-ASCII bytes occur singly, or in pairs inside a word. Chinese and Russian have longer runs. */
 export function looksWestern(part: Uint8Array): boolean {
   const text = Buffer.from(part).toString('latin1');
   let [runs, western] = [0, 0];
   for (const { 0: run, index } of text.matchAll(/[\x80-\xff]+/g)) {
-    // A damaged file in UTF-8.
+    // A valid sequence means that this is a damaged UTF-8 file.
     if (isUtf8(part.subarray(index, index + run.length))) return false;
     const isInWord = /[a-z]/i.test(`${text[index - 1] ?? ''}${text[index + run.length] ?? ''}`);
     runs++;
@@ -58,9 +58,7 @@ export const notUtf8 = (where: string): DatasetError =>
 
 const western = new TextDecoder(WESTERN);
 
-/**
- * Decodes text that is mostly UTF-8, such as a log with one odd byte. Other bytes are read as Windows-1252, so different bytes stay different texts.
- */
+/** Decodes mostly-UTF-8 text, such as a log with one stray byte. Invalid bytes are read as Windows-1252, so distinct values stay distinct. */
 export function textOfBytes(bytes: Uint8Array): string {
   if (isUtf8(bytes)) return String(Buffer.from(bytes));
   let text = '';

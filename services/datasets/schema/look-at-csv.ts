@@ -10,10 +10,10 @@ import { kindsOf, wholeKinds } from '../core/value-kinds.ts';
 import { decoded, hasUtf8, looksWestern, notUtf8, WESTERN } from './letters.ts';
 import type { Sample, TableFile } from './samples.ts';
 
-/** Of what an example shows. */
+/** Example values are truncated to this length. */
 const EXAMPLE_LENGTH_MAX = 40;
 
-/** Finds out how a CSV file is written, and what its columns hold. @returns undefined if it has no rows */
+/** Infers a CSV file's dialect and column kinds. @returns undefined if it has no rows */
 export async function lookAtCsv(
   file: TableFile,
   place: number,
@@ -39,7 +39,7 @@ export async function lookAtCsv(
       begun = begun.length === 0 ? part : Buffer.concat([begun, part]);
       if (begun.length < wanted) continue;
       const start = csvStart(begun, false, named, options);
-      // One row can't be compared with others. The next one may be long.
+      // A single row gives nothing to compare, and the next may be long, so read more.
       if (start.rows.length > 1) (scan = new CsvScan(file.path, start)).push(begun.subarray(start.skip));
       else wanted *= 4;
     }
@@ -108,7 +108,7 @@ function addKinds({ cells }: CsvRows, bytes: Uint8Array, kinds: readonly ColumnK
   }
 }
 
-/** A part of the file from somewhere in it. It can begin within a value in quotes: then its rows don't fit, and tell nothing. */
+/** Samples a range in the middle of the file. It may start inside a quoted value; then its rows don't fit, and it is ignored. */
 async function lookAtPart(
   file: TableFile,
   position: number,
@@ -120,7 +120,7 @@ async function lookAtPart(
   const found = kinds.map(() => new ColumnKinds());
   let misfits = 0;
   const rows = new CsvRows(syntax, (bytes) => {
-    if (rows.row === 1) return; // the end of a row
+    if (rows.row === 1) return; // the tail of a partial row
     if (rowProblem(rows.cells, width)) misfits++;
     else addKinds(rows, bytes, found, `${file.path}, about ${position} bytes from its beginning`);
   });

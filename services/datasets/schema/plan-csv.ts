@@ -6,7 +6,7 @@ import { samplesOf, type TableFile } from './samples.ts';
 
 const FILES_AT_ONCE = 8;
 
-/** Decides how CSV files are read as one table. `named`: the columns that the query names. */
+/** Infers how to read CSV files as one table. `named` has the columns that the query references. */
 export async function planCsv(files: readonly TableFile[], named: ReadonlySet<string>, options: TableOptions): Promise<TableReading> {
   const samples = samplesOf(files);
   const looks: (CsvLook | undefined)[] = [];

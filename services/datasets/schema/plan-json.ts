@@ -13,7 +13,7 @@ const FILES_AT_ONCE = 8;
 /** Parsing JSON takes three times as long as parsing CSV. */
 const SAMPLED_BYTES = 24 << 20;
 
-/** Decides how JSON files are read as one table. */
+/** Infers how to read JSON files as one table. */
 export async function planJson(files: readonly TableFile[], options: TableOptions): Promise<TableReading> {
   const samples = samplesOf(files, SAMPLED_BYTES);
   const shapes: JsonShape[] = [];
@@ -48,7 +48,7 @@ export async function planJson(files: readonly TableFile[], options: TableOption
   };
 }
 
-/** @returns whether each object is on a line of its own, so that the file can be cut */
+/** Adds a file's sampled objects to `shape`. @returns whether each object is on its own line, so that the file can be split */
 async function lookAtJson(file: TableFile, sample: Sample, shape: JsonShape, { encoding }: TableOptions): Promise<boolean> {
   let count = 0;
   const values = new JsonValues((text) => {
@@ -70,7 +70,7 @@ async function lookAtJson(file: TableFile, sample: Sample, shape: JsonShape, { e
   if (values.isOpen && bytes < sample.bytes) throw new DatasetError('InputCorrupt', `${file.path}, object ${count + 1}: it has no end`);
   if (count === 0 && !values.isBlank && !values.isList)
     throw new DatasetError('InputCorrupt', `${file.path} has no objects, such as {"id": 1}, which would be rows`);
-  // In the middle of a file, an object begins after a line end.
+  // Sampling the middle of a file relies on each object starting a line.
   if (values.areLines) for (const position of sample.parts) await lookAtPart(file, position, sample.partBytes, shape);
   return values.areLines;
 }

@@ -1,29 +1,28 @@
-/** Which parts of the files are looked at before a table is read. All of them if they are small; otherwise the beginning of each, and some parts of its rest. */
+/** Chooses the parts of files to sample for schema inference: everything if they are small, otherwise the beginning of each and a few later ranges. */
 
-/** A file of a table. */
 export interface TableFile {
   path: string;
   size: number;
-  /** It can only be read from its beginning. */
+  /** A compressed file can be read only from its beginning. */
   isCompressed: boolean;
-  /** Its text, without a byte-order mark. Whoever has read enough stops. */
+  /** Streams the text, without a byte-order mark. The caller may stop early. */
   read(start: number, length: number): AsyncIterable<Uint8Array>;
 }
 
 export interface Sample {
-  /** How much of the beginning is read. */
+  /** Bytes to read from the beginning. */
   bytes: number;
-  /** Where the other parts begin, which have `partBytes` each. */
+  /** Offsets of the other ranges, each `partBytes` long. */
   parts: number[];
   partBytes: number;
   isWhole: boolean;
 }
 
-/** One processor looks at so many bytes in less than a second. */
+/** One CPU samples this many bytes in under a second. */
 export const SAMPLED_BYTES = 64 << 20;
 const FILE_BYTES_MIN = 64 << 10;
 const PARTS = 8;
-/** Text is about as many times longer than its compressed file. */
+/** Assumed compression ratio. */
 const EXPANDED = 5;
 
 export function samplesOf(files: readonly Pick<TableFile, 'size' | 'isCompressed'>[], budgetBytes = SAMPLED_BYTES): Sample[] {
