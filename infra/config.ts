@@ -9,8 +9,8 @@ import { COMMON_SETTINGS, endpointSettings } from './settings.ts';
 import { type Environment, temporalFromEnvironment } from './temporal-config.ts';
 
 /**
- * The settings of a role, from the environment and from the options of `feitian run`, which take precedence. They are read and checked once, in
- * one place, so that a role either starts with everything that it needs or reports all mistakes at once.
+ * The settings of a role, from the environment and from the options of `feitian run`, which take precedence. They are read and validated once, so
+ * that a role either starts with everything that it needs or reports all problems at once.
  */
 
 /** Flag values, keyed as commander names them: `nuwaId` for `--nuwa-id`. */

@@ -10,7 +10,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
  * Reads the Temporal server from the environment like all Temporal SDKs and the CLI (`@temporalio/envconfig`): TEMPORAL_ADDRESS, TEMPORAL_NAMESPACE,
  * TEMPORAL_API_KEY, the TLS settings, and a file with profiles, whose values the variables override.
  *
- * An address from the file counts only if TEMPORAL_PROFILE or TEMPORAL_CONFIG_FILE is set. Otherwise the profile that somebody keeps for the `temporal`
+ * An address from the file counts only if TEMPORAL_PROFILE or TEMPORAL_CONFIG_FILE is set. Otherwise a user's default profile for the `temporal`
  * command would decide where a local cluster has its jobs.
  *
  * @param pemDirectory where to store certificates that are given as text, because roles expect paths

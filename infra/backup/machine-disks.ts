@@ -15,10 +15,7 @@ import { find } from '../../services/pangu/master/tree/inodes.ts';
 const cloneName = (set: string): string => `backup-${set}`;
 const PARALLEL_MAX = 8;
 
-/**
- * Call this while chunk deletion is suspended, so that the clones' chunks survive. A disk that can't be cloned does not stop the backup; the restore
- * reports it.
- */
+/** Call this while chunk deletion is suspended, so that the clones survive. A failed clone does not stop the backup; the restore reports it. */
 export async function withClonedDisks<T>(services: DiskServices & { log: Logger }, set: string, readTables: () => Promise<T>): Promise<T> {
   const { nuwa, pangu, log } = services;
   const machines = await new Machines(nuwa).list();

@@ -153,10 +153,7 @@ interface Found {
   databaseUrl: string;
 }
 
-/**
- * Compares Nuwa's tree with the saved snapshot. Skips ephemeral, container and TTL nodes, which expire, and values that the running servers have
- * changed.
- */
+/** Compares Nuwa's tree with the saved snapshot. Skips ephemeral, container and TTL nodes, and values that the running servers have changed. */
 async function compareTree({ from, manifest, dir, nuwa }: Found): Promise<{ nodes: number; differences: string[] }> {
   const file = join(dir, 'nuwa', 'compared.snapshot');
   await writeStored(openStore(from), manifest.parts.nuwa.file, file);

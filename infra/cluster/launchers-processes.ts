@@ -5,10 +5,7 @@ import { askControl } from './control.ts';
 import type { ClusterStatus, ProcessStatus } from './events.ts';
 import { layoutOf } from './layout.ts';
 
-/**
- * Lets remedies find and kill the processes of the local cluster in `dir`. Kills go through the launcher, because only it knows that a pid has not
- * been reused.
- */
+/** Lets remedies find and kill the local cluster's processes. Kills go through the launcher, which alone knows that a pid was not reused. */
 export function launchersProcesses(dir: string | undefined): RemedyServices['supervised'] {
   const find = async (pid: number): Promise<ProcessStatus | undefined> => {
     if (dir === undefined) return undefined;

@@ -1,7 +1,4 @@
-/**
- * Helpers for directories that may be mount points, such as a database on its own disk. A mount point cannot be renamed or removed, only its
- * contents.
- */
+/** Helpers for directories that may be mount points, such as a database's own disk. Only a mount point's contents can be moved or removed. */
 import { lstat, readdir, readFile, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { LOST_AND_FOUND } from './layout.ts';

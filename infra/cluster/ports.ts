@@ -38,10 +38,7 @@ export async function freePort(): Promise<number> {
   }
 }
 
-/**
- * Reserves a port, and its block, for the server that used it before and will listen on it again. @returns false if another Feitian process has the
- * block
- */
+/** Reserves a port and its block for the server that used it before. @returns false if another Feitian process has the block */
 export async function keepPort(port: number): Promise<boolean> {
   given.add(port);
   const first = firstOfBlock(port);

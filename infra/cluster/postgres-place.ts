@@ -67,10 +67,7 @@ export async function placeData(path: string, runAs: UserIds | undefined): Promi
   return target;
 }
 
-/**
- * Moves new data to the path that `resolveDataDirectory` returned. The existing contents of a mount point are kept, like the old database of a
- * restore.
- */
+/** Moves new data to the path from `resolveDataDirectory`. A mount point's old contents are kept, like the old database of a restore. */
 export async function putInPlace(made: string, path: string): Promise<void> {
   if (!(await isMountPoint(path))) return await rename(made, path);
   const copy = join(path, 'postgres.new');

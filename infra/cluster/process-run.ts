@@ -5,7 +5,7 @@ import { messageOf } from '../../services/base/errors.ts';
 import { isSameProcess, killProcessGroup, type ProcessIdentity, processStartTime, sendSignal } from '../../services/base/process.ts';
 import type { UserIds } from '../setup/postgres-user.ts';
 
-/** What the launcher needs to run one process of the cluster. */
+/** How the launcher runs one process of the cluster. */
 export interface ProcessSpec {
   role: string;
   node?: string;

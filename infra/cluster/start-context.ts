@@ -4,7 +4,7 @@ import type { Layout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 import type { ProcessSpec } from './process-run.ts';
 
-/** What the launcher provides for starting a cluster. */
+/** The launcher's state and callbacks for starting a cluster. */
 export interface StartContext {
   layout: Layout;
   shape: ClusterShape;

@@ -282,10 +282,7 @@ async function startDatabase({ layout, shape, ports, step, start, isRunning }: S
   return await step('postgres', work, () => `127.0.0.1:${port}`);
 }
 
-/**
- * Compile the workflows while other parts start. Otherwise the first worker after a change of the sources does it, when everything else is
- * already waiting.
- */
+/** Compiles the workflows while other parts start. Otherwise the first worker would do it, while everything else is already waiting. */
 async function compileWorkflows({ step }: StartContext, env: Environment): Promise<void> {
   if (await areWorkflowsCompiled()) return;
   await step('workflows', () => runProgram(process.execPath, [ENTRY, 'compile-workflows'], { env, timeoutMs: COMPILE_MS_MAX }));

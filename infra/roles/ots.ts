@@ -8,10 +8,7 @@ import { openPast, removeLeftPasts } from '../backup/archive/open-past.ts';
 import { readArchiveSettings } from '../backup/archive/settings.ts';
 import { migrateOts } from './ots-migrations.ts';
 
-/**
- * Gives OTS access to the WAL archive and to migrations. `clusterDir` is set only for a cluster of `feitian up`, the only kind that archives its own
- * database.
- */
+/** Gives OTS access to the WAL archive and to migrations. Only a cluster of `feitian up` has a `clusterDir` and archives its database. */
 export const otsMachine = (dataDir: string, clusterDir: string | undefined): Machine => ({
   ownArchive: () => (clusterDir ? readArchiveSettings(clusterDir) : undefined),
   openPast: (request) => openPast(dataDir, request),

@@ -6,12 +6,12 @@ export const workerRole = {
   needs: { nuwa: true, temporal: true },
   stops: 'work',
   rights: (at) => [
-    // For snapshots in backups.
+    // To take Nuwa snapshots for backups.
     { resource: at('nuwa'), operations: ['admin'] },
     { resource: at('pangu'), operations: ['read', 'write', 'admin'] },
     { resource: at('fuxi'), operations: ['read', 'write', 'run', 'admin'] },
     { resource: at('dayu'), operations: ['read', 'write', 'run', 'admin'] },
-    // For remedies.
+    // To read alerts for remedies.
     { resource: at('shennong'), operations: ['read'] },
     { resource: at('zhongkui', 'revoked'), operations: ['write'] },
   ],

@@ -32,10 +32,7 @@ const TOKEN_TTL_MS = 60_000;
 /** Processes renew the certificate when a third of its lifetime is left. If less than this is left, they failed to do so. */
 const LEFT_SHARE_MIN = 1 / 4;
 
-/**
- * Returns the host's current certificate, or a new one if it was issued by another authority, has other addresses, is not valid yet, or is about to
- * expire.
- */
+/** Returns the host's certificate. Issues a new one if it is from another authority, has other addresses, is not valid yet, or expires soon. */
 export async function joinHere({
   directory,
   cluster,

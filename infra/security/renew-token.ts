@@ -1,7 +1,4 @@
-/**
- * A process asks the role `zhongkui` for a new token when the current one is past half its lifetime. It reloads the new key file as it would a
- * manually copied one.
- */
+/** A process gets a new token from `zhongkui` when its token is past half its lifetime, and reloads the key file as after a manual copy. */
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';

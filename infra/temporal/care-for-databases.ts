@@ -35,10 +35,7 @@ export function startCaringForDatabases(care: Care): Loop {
   return startLoop({ name: 'rds.care', intervalMs: LOOK_EVERY_MS, clock: systemClock, log: care.log, round: () => round(Date.now()) });
 }
 
-/**
- * One round of RDS maintenance: reports metrics, moves standbys off lost nodes, and deletes the backups of databases that were removed long ago.
- * Every worker runs it.
- */
+/** One round of RDS maintenance, run by every worker: reports metrics, moves standbys off lost nodes, and purges long-removed databases. */
 export function createCareRound(care: Care): (nowMs: number) => Promise<void> {
   const { nuwa, client, log } = care;
   const records = new Records(nuwa);

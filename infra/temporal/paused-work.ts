@@ -6,10 +6,7 @@ import { randomUUID } from 'node:crypto';
 import type { Client } from '@temporalio/client';
 import { OPEN } from './running-workflows.ts';
 
-/**
- * Termination reason when a restore, or a user after a restore, terminates a workflow. Such a job counts as cancelled, so no failure notification is
- * sent.
- */
+/** Reason for terminating a workflow during or after a restore. Such a job counts as cancelled, so no failure notification is sent. */
 export const TERMINATION_REASON = 'not resumed after a restore';
 export const PAUSE_REASON = 'paused by a restore, because the original cluster may still run it';
 
@@ -72,10 +69,7 @@ async function pausedWorkflows(client: Client): Promise<PausedWorkflow[]> {
     .sort((a, b) => (a.workflowId < b.workflowId ? -1 : 1));
 }
 
-/**
- * Runs that fell into the pause are skipped. Unlike `unpause`, an update is timestamped, so `feitian health` can tell that they were skipped on
- * purpose.
- */
+/** Runs that fell into the pause are skipped. Unlike `unpause`, an update is timestamped, so `feitian health` knows this was intended. */
 export async function resumeSchedule({ workflowService, options: { namespace } }: Client, scheduleId: string): Promise<void> {
   // Not through a handle, which would decode and encode the arguments of other clients' workflows.
   const { schedule } = await workflowService.describeSchedule({ namespace, scheduleId });
