@@ -1,11 +1,11 @@
-# All of Feitian in containers on one machine: Temporal with its own Postgres, Feitian's Postgres, three nodes, and monitoring.
+# All of Feitian in containers on one host: Temporal with its own Postgres, Feitian's Postgres, three nodes, and monitoring.
 #
 #   npx feitian dashboards --prometheus http://prometheus:9090 --temporal-ui http://localhost:8080 --mounted-at /etc/feitian/dashboards
 #   docker compose -f infra/compose.yaml up --build
 #
 # The first command writes dashboards/generated, which Prometheus and Grafana mount. Then: Web UI http://localhost:8080,
 # Grafana http://localhost:3000, Prometheus http://localhost:9090, services http://<name>.localhost:8000,
-# S3 http://localhost:9000. All ports are only published on this machine.
+# S3 http://localhost:9000. All ports are only published on this host.
 name: feitian
 
 x-role: &role
@@ -313,7 +313,7 @@ services:
       FEITIAN_HTTP: 0.0.0.0:9412
       FEITIAN_SCRAPE: temporal=temporal:9090
 
-  # The authority issues certificates for clusters that use TLS between machines. This one runs on a single machine without TLS.
+  # The authority issues certificates for clusters that use TLS between hosts. This one runs on a single host without TLS.
   zhongkui:
     <<: *role
     command: [run, zhongkui]
