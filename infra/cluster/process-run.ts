@@ -36,7 +36,7 @@ export function processName(role: string, of: string | undefined): string {
   return of ? `${role}/${of}` : role;
 }
 
-/** IPC messages from a role's process to the launcher; see cli/cluster/run.ts. */
+/** IPC messages from a role's process to the launcher; see cli/cluster/run-roles.ts. */
 export type ProcessMessage =
   | { kind: 'ready'; address?: string }
   /** The process is only waiting for its predecessor to release the port. */

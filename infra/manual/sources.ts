@@ -5,8 +5,6 @@ import { ROLES } from '../roles/all.ts';
 import { ALL_SETTINGS } from '../settings.ts';
 import type { RoleFacts, Setting } from './settings.ts';
 
-/** Directory of the commands that the manual describes. */
-
 /** The `feitian` command with all its groups. */
 export async function loadProgram(): Promise<Command> {
   const modules = await Promise.all(
