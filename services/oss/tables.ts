@@ -20,10 +20,11 @@ import type { Checksum, Extent, ObjectDetails } from './store-contract.ts';
 /**
  * The database tables of object storage. Invariants:
  *
- *  1. A version and a part refer to ranges of files in Pangu, and an unfinished publication to whole ones. `files.references` counts them, and changes in the same transaction.
- *  2. A file without references that was not touched for some time is deleted. So bytes are stored before a row refers to them.
- *  3. Of each key, one version is the latest: the one with the highest sequence. It may be a delete marker.
- *  4. The sum of `usage` over its shards is the number and size of all versions of a bucket, without delete markers.
+ * 1. Versions and parts refer to ranges of Pangu files, and unfinished publications to whole files. `files.references` counts these references, and
+ *    changes in the same transaction.
+ * 2. An unreferenced file is deleted only after it was idle for some time. So bytes can be stored before a row refers to them.
+ * 3. Each key has one latest version: the one with the highest sequence. It may be a delete marker.
+ * 4. The sum of `usage` over its shards is the number and size of all versions of a bucket, without delete markers.
  */
 export const oss = pgSchema('oss');
 
@@ -48,7 +49,7 @@ const bucketId = () =>
     .notNull()
     .references(() => buckets.id, { onDelete: 'cascade' });
 
-/** Each process counts in a shard of its own, so that they do not wait for each other. */
+/** Sharded counters of each bucket's objects and bytes. Each process picks a shard, which reduces lock contention. */
 export const usage = oss.table(
   'usage',
   { bucket: bucketId(), shard: smallint('shard').notNull(), objects: count('objects').notNull(), bytes: count('bytes').notNull() },
@@ -62,11 +63,11 @@ export const files = oss.table(
     id: bigserial('id', { mode: 'number' }).primaryKey(),
     isPack: boolean('is_pack').notNull(),
     references: integer('reference_count').notNull().default(0),
-    /** Sum of the ranges that are referred to. */
+    /** Total length of the referenced ranges. */
     liveBytes: count('live_bytes').notNull().default(0),
-    /** All bytes of a pack that gets no more records. */
+    /** Final size of a closed pack; otherwise null. */
     bytes: count('bytes'),
-    /** When it last was written or lost a reference. */
+    /** Time of the last write or change of references. */
     touchedAt: time('touched_at').notNull().defaultNow(),
   },
   (table) => [
@@ -89,7 +90,7 @@ export const versions = oss.table(
     size: count('size').notNull(),
     etag: text('etag').notNull(),
     extents: jsonb('extents').$type<readonly Extent[]>().notNull(),
-    /** The pack that has its bytes. */
+    /** Id of the pack that holds the bytes, for a small object. */
     pack: count('pack'),
     details: jsonb('details').$type<ObjectDetails>().notNull(),
     modifiedAt: time('modified_at').notNull().defaultNow(),
@@ -130,10 +131,10 @@ export const parts = oss.table(
   (table) => [primaryKey({ name: 'parts_pkey', columns: [table.upload, table.number] })],
 );
 
-/** Files of Pangu that become objects, so that a publication which was interrupted goes on with the same ones. */
+/** Records of Pangu files that are becoming objects, so that an interrupted publication resumes with the same file ids. */
 export const publications = oss.table('publications', {
   id: text('id').primaryKey(),
-  /** Of each published file, its id in `files`. */
+  /** The id in `files` of each published file. */
   files: jsonb('files').$type<readonly number[]>().notNull(),
   isDone: boolean('is_done').notNull().default(false),
   startedAt: time('started_at').notNull().defaultNow(),

@@ -6,9 +6,9 @@ import { wholeOf } from '../kuafu/resource-contract.ts';
 import { carriedSchema, workStepSchema } from '../roles/steps-contract.ts';
 
 /**
- * Long work on objects, as workflows that can be watched, slowed down and paused: `ossLifecycle` removes what the rules of buckets say, `ossCompact` frees the
- * space of deleted small objects, `ossEmpty` empties a bucket, and `ossImport` copies from another S3 service.
- * An OSS process does a *step* of it, which takes some seconds. What a step has done stays done.
+ * Long-running work on objects, as workflows that can be watched, throttled and paused: `ossLifecycle` applies lifecycle rules, `ossCompact` frees
+ * the space of deleted small objects, `ossEmpty` empties a bucket, and `ossImport` copies from another S3 service. An OSS process runs the work in
+ * *steps* of a few seconds, and each step's progress is durable.
  */
 export const OSS_WORK_KINDS = ['lifecycle', 'compact', 'empty', 'import'] as const;
 export type OssWorkKind = (typeof OSS_WORK_KINDS)[number];
@@ -26,11 +26,11 @@ const rate = z.int().min(1).max(OBJECTS_PER_SECOND_MAX);
 export const ossWorkSchema = z.strictObject({
   user: z.string().min(1).max(100).default('default'),
   objectsPerSecond: rate.optional(),
-  /** To be emptied, or to copy into. For `lifecycle`: only this one. */
+  /** The bucket to empty or to import into. For `lifecycle`: restricts the work to this bucket. */
   bucket: z.string().min(3).max(63).optional(),
   /** After emptying, also remove the bucket. */
   removeBucket: z.boolean().default(false),
-  /** For `import`: where the objects are. */
+  /** For `import`: the source. */
   from: z
     .strictObject({
       endpoint: z.url({ protocol: /^https?$/ }),
@@ -56,26 +56,26 @@ export function parseOssWork(kind: OssWorkKind, document: unknown): { ok: true; 
   return problems.length > 0 ? { ok: false, problems } : { ok: true, work: parsed.data };
 }
 
-/** What one step did. */
+/** The result of one step. */
 export type OssStep = z.output<typeof workStepSchema>;
 
 export const OSS_WORK_CODES = [
   'NoSuchBucket',
-  'WorkFailed', // a person must do something first; the message says what
+  'WorkFailed', // an operator must act first; the message says how
 ] as const;
 
 export class OssWorkError extends FeitianError<(typeof OSS_WORK_CODES)[number]> {
   static readonly codes = OSS_WORK_CODES;
 }
 
-/** An access key of another service. One that is valid for some hours only has a token too. */
+/** An access key of another S3 service. Temporary credentials also have a session token. */
 export const credentialsSchema = z.object({
   accessKeyId: z.string().min(1),
   secretAccessKey: z.string().min(1),
   sessionToken: z.string().min(1).optional(),
 });
 
-/** As for files of jobs (files-contract.ts), Feitian's processes act with their rights in Pangu. */
+/** Feitian's own processes use their rights in Pangu, as in files-contract.ts. */
 const OF_WORKERS = { operation: 'admin', on: wholeOf('pangu') };
 
 export const ossWorkService = defineService('oss-work', {
@@ -99,7 +99,7 @@ export const ossWorkService = defineService('oss-work', {
       response: z.object({ credentials: z.string() }),
       access: { operation: 'admin', on: wholeOf('oss') },
     }),
-    /** Work that somebody should start now. */
+    /** The kinds of maintenance that are due and should be started now. */
     wanted: idempotentMethod({
       response: z.object({ kinds: z.array(z.enum(OSS_WORK_KINDS)) }),
       access: OF_WORKERS,

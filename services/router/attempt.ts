@@ -5,13 +5,13 @@ import { responseHeaders, withoutRepeats } from './core/headers.ts';
 import type { Waiting } from './frozen.ts';
 import type { KeptBody } from './kept-body.ts';
 
-/** How an attempt ended, if not with an answer. */
+/** Why an attempt to proxy a request got no usable response. */
 export type Failure =
   /** The request cannot be sent to any instance. */
   | { kind: 'invalid' }
-  /** The instance has answered, but not in valid HTTP. Another one would do the same. */
+  /** The response is not valid HTTP. Another instance would do the same. */
   | { kind: 'badAnswer'; error: Error }
-  /** The connection was refused or cut before the answer began. `sent`: the instance may have got the request. `frozen`: the router has cut it. */
+  /** The connection failed before the response began. `sent`: the instance may have got the request. `frozen`: the router aborted it. */
   | { kind: 'cut'; sent: boolean; frozen?: boolean; error: Error };
 
 /** Request methods that can be repeated (RFC 9110, section 9.2.2). */
@@ -27,23 +27,23 @@ export interface Sending {
   readonly headers: string[];
   readonly body: KeptBody | undefined;
   readonly response: ServerResponse;
-  /** Where the request is noted until its answer begins. Absent if it stays with this instance. */
+  /** Tracks the request until its response begins, for `FrozenDetector`. Absent if the request must not move to another instance. */
   readonly waiting?: Set<Waiting> | undefined;
 }
 
-/** Sends a request to an instance and its answer to the client. @returns when the answer is complete or was cut, or with the failure if there is none */
+/** Proxies a request to one instance. Resolves when the response is complete or cut off, or with the failure if there was no response. */
 export function attempt(pool: Pool, { method, path, headers, body, response, waiting }: Sending): Promise<Failure | undefined> {
   return new Promise((resolve) => {
-    // The client's types leave out that a body can be an iterable.
+    // undici's types omit that a body can be an iterable.
     const options = { method, path, headers, body: (body ?? null) as Dispatcher.DispatchOptions['body'] };
     pool.dispatch(options, new Answer({ response, body, waiting }, resolve));
   });
 }
 
-/** Answers with these have no body, whatever their headers say (RFC 9110, section 6.4.1). */
+/** Responses with these statuses have no body, whatever their headers say (RFC 9110, section 6.4.1). */
 const BODILESS: ReadonlySet<number> = new Set([204, 205, 304]);
 
-/** Passes on the answer no faster than the client reads it. */
+/** Streams the instance's response to the client, with backpressure. */
 class Answer implements Dispatcher.DispatchHandler, Waiting {
   readonly #response: ServerResponse;
   readonly #body: KeptBody | undefined;
@@ -87,11 +87,11 @@ class Answer implements Dispatcher.DispatchHandler, Waiting {
     this.#waiting?.delete(this);
     const response = this.#response;
     const passed = responseHeaders(headers);
-    // These must not have a length, unlike a 304, whose length is that of the answer that the client has.
+    // 204 and 205 must not have a length. A 304 keeps it, because it describes the cached response.
     if (status === 204 || status === 205) delete passed['content-length'];
     try {
       if (isHttp2(response)) response.writeHead(status, withoutRepeats(passed));
-      // undici has read the message as UTF-8, and Node writes a byte for each character.
+      // undici decoded the status message as UTF-8, and Node writes one byte per character.
       else response.writeHead(status, Buffer.from(message ?? '').toString('latin1'), passed);
     } catch (error) {
       for (const name of response.getHeaderNames()) response.removeHeader(name);
@@ -100,7 +100,7 @@ class Answer implements Dispatcher.DispatchHandler, Waiting {
     }
   }
 
-  /** Such as 103, Early Hints. Clients of HTTP/1.1 make no use of them, and some take them for the answer (RFC 8297, section 3). */
+  /** Forwards 1xx responses such as 103 Early Hints, over HTTP/2 only: some HTTP/1.1 clients take them as final (RFC 8297, section 3). */
   #passOnHint(status: number, headers: Record<string, string | string[] | undefined>): void {
     const { stream } = this.#response as unknown as Http2ServerResponse;
     if (isHttp2(this.#response) && !stream.destroyed)
@@ -126,12 +126,12 @@ class Answer implements Dispatcher.DispatchHandler, Waiting {
     response.off('close', this.#onClose);
     if (response.destroyed) return this.#settle();
     if (response.headersSent && error.code === 'UND_ERR_RES_CONTENT_LENGTH_MISMATCH' && BODILESS.has(response.statusCode)) {
-      // undici has waited for the body that the length announces.
+      // undici waited for the body that the length announced.
       response.end();
       return this.#settle();
     }
     if (response.headersSent) {
-      // Only a cut connection tells the client that the answer is not complete.
+      // Only a broken connection tells the client that the response is incomplete.
       response.destroy();
       return this.#settle();
     }
@@ -143,5 +143,5 @@ class Answer implements Dispatcher.DispatchHandler, Waiting {
 
 const isHttp2 = (response: ServerResponse): boolean => response.req.httpVersionMajor === 2;
 
-/** Of undici, for an answer that it could not read. */
+/** Names of undici's errors for a response that it could not parse. */
 const BAD_ANSWERS: ReadonlySet<string> = new Set(['HTTPParserError', 'HeadersOverflowError', 'ResponseContentLengthMismatchError']);

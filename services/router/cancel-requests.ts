@@ -1,6 +1,6 @@
 /**
- * A Postgres client cancels a query through a new connection, which may lead to another instance than its first one, and even through another router. So the
- * router gives each cancel request to all instances. The request has a secret key, and those that do not know it ignore it.
+ * A Postgres client cancels a query through a new connection, which may reach another instance than its session, even through another router. So the
+ * router sends each cancel request to all instances. The request has a secret key, and instances that do not know it ignore it.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -8,7 +8,7 @@ import { findCancelRequest } from './core/cancel-request.ts';
 import type { Instance } from './core/services.ts';
 import { CONNECT_MS_MAX } from './pools.ts';
 
-/** Watches the first bytes of `near`, which is joined to `far`. `others`: the instances that get a copy. */
+/** Inspects the first bytes of `client`, which is piped to `upstream`. `others`: the instances that get a copy of a cancel request. */
 export function copyCancelRequest(near: Socket, far: Socket, others: () => Iterable<Instance>): void {
   let start = Buffer.alloc(0);
   const onData = async (chunk: Buffer): Promise<void> => {
@@ -17,7 +17,7 @@ export function copyCancelRequest(near: Socket, far: Socket, others: () => Itera
     if (request === 'incomplete') return;
     near.off('data', onData);
     if (!request) return;
-    // The end of the connection tells the client that its next query is safe from the request.
+    // Hold back the close until all copies are sent: it tells the client that its next query is safe from the cancellation.
     far.unpipe(near);
     await Promise.all([...others()].map((instance) => send(request, instance)));
     far.pipe(near);

@@ -6,16 +6,16 @@ import { copyCancelRequest } from './cancel-requests.ts';
 import type { Instance } from './core/services.ts';
 import { CONNECT_MS_MAX } from './pools.ts';
 
-/** A machine that has died does not end its connections. That is noticed some seconds after this time without data. */
+/** A dead host does not close its connections. TCP keep-alive detects that a few seconds after this idle time. */
 export const TCP_OPTIONS = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 };
 
-/** Unlike an ordinary end, a reset tells the other side that it has not got everything. */
+/** Unlike a normal close, a reset tells the other side that data was lost. */
 export const cut = (socket: Socket): unknown => socket.resetAndDestroy();
 
 /**
- * Connects the TCP connection of a client to an instance. `others`: where the client may have another connection.
+ * Proxies a client's TCP connection to an instance. `others`: the instances that get copies of a Postgres cancel request.
  *
- * @returns when both connections have ended, or with the failure if there was none to the instance
+ * @returns when both connections have ended, or with the failure if the instance could not be reached
  */
 export async function forward(near: Socket, { host, port }: Instance, others: () => Iterable<Instance>): Promise<Failure | undefined> {
   const far = connect({ host, port, ...TCP_OPTIONS });

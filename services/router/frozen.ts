@@ -1,17 +1,17 @@
 /**
- * Finds requests that wait for an instance that is frozen, or whose machine has died: nobody closes their connections. Its agent or Nuwa notices within some
- * seconds, and the instance leaves the list. But so does one whose agent cannot reach Nuwa, and it answers what it has, however long that takes. So an instance
- * that has left while requests wait for it is asked for a sign of life. One that its agent is about to end is not: it may have no time to give one.
+ * Detects requests that wait for a frozen instance or a dead host, whose connections never close. Such an instance is deregistered within seconds.
+ * But so is a healthy one whose agent cannot reach Nuwa, and that one still finishes its requests, however long they take. So a deregistered instance
+ * with waiting requests gets a liveness probe, unless its agent is stopping it: then it may have no time to respond.
  */
 import { request } from 'node:http';
 import type { Instance } from './core/services.ts';
 
-/** A server that works on something else for so long would also fail its health checks. */
+/** A server that is unresponsive for this long would also fail its health checks. */
 const SIGN_MS_MAX = 3_000;
 
-/** A request without an answer. */
+/** A request whose response has not begun. */
 export interface Waiting {
-  /** The instance will not answer. Does nothing if the request cannot be repeated. */
+  /** Aborts the attempt, because the instance will not respond. Does nothing if the request cannot be repeated. */
   giveUp(): void;
 }
 
@@ -26,7 +26,7 @@ export class Frozen {
     return waiting;
   }
 
-  /** Call this after instances came or left. `hasOthers`: whether another instance could answer. */
+  /** Call this after instances were added or removed. `hasOthers`: whether another instance could take the requests. */
   look(listed: Iterable<Instance>, hasOthers: (instance: Instance) => boolean): void {
     const present = new Set(listed);
     for (const [instance, waiting] of this.#waiting) {
@@ -43,10 +43,10 @@ export class Frozen {
   }
 }
 
-/** Any answer is one, and so is a refused connection: a server that is about to end accepts no more, and answers what it has. */
+/** Any response counts as alive, and so does a refused connection: a server that shuts down stops accepting but finishes its requests. */
 function givesSign({ host, port }: Instance): Promise<boolean> {
   return new Promise((resolve) => {
-    // The request that HTTP has for this purpose (RFC 9110, section 9.3.7).
+    // `OPTIONS *` is HTTP's ping (RFC 9110, section 9.3.7).
     const asked = request({ host, port, method: 'OPTIONS', path: '*', agent: false, signal: AbortSignal.timeout(SIGN_MS_MAX) });
     asked.once('response', (response) => {
       resolve(true);

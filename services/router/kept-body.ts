@@ -1,12 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 
-/** Bodies up to this size are kept until there is an answer. */
+/** Bodies up to this size are buffered until there is a response. */
 const KEPT_BYTES_MAX = 65_536;
 
-/**
- * The body of a request. Each iteration sends it from the start, so that another instance can get it, as long as it is small. It is read no faster than it is
- * sent.
- */
+/** A replayable request body: while it is small, each iteration starts from the beginning, for a retry. Reads with backpressure. */
 export class KeptBody implements AsyncIterable<Buffer> {
   readonly #request: IncomingMessage;
   /** All chunks so far, or only the last one if the body is too large to keep. */
@@ -14,7 +11,7 @@ export class KeptBody implements AsyncIterable<Buffer> {
   #chunksRead = 0;
   #bytesRead = 0;
   #state: 'open' | 'ended' | 'cut' = 'open';
-  #news: { come: Promise<void>; tell(): void } | undefined;
+  #news: { promise: Promise<void>; wake(): void } | undefined;
 
   constructor(request: IncomingMessage) {
     this.#request = request.pause();
@@ -23,12 +20,12 @@ export class KeptBody implements AsyncIterable<Buffer> {
     request.once('close', () => this.#become('cut'));
   }
 
-  /** Whether it can be sent again. */
+  /** Whether the body can be replayed. */
   get isKept(): boolean {
     return this.#bytesRead <= KEPT_BYTES_MAX;
   }
 
-  /** Nobody needs it any more. The rest is read and dropped, because the next request on the connection comes after it. */
+  /** Frees the buffer and discards the rest of the body, so that the next request on the connection can be read. */
   release(): void {
     this.#chunks = [];
     this.#request.off('data', this.#take).resume();
@@ -59,19 +56,19 @@ export class KeptBody implements AsyncIterable<Buffer> {
 
   #more(): Promise<void> {
     if (!this.#news) {
-      let tell = (): void => {};
-      const come = new Promise<void>((resolve) => {
-        tell = resolve;
+      let wake = (): void => {};
+      const promise = new Promise<void>((resolve) => {
+        wake = resolve;
       });
-      this.#news = { come, tell };
+      this.#news = { promise, wake };
     }
     this.#request.resume();
-    return this.#news.come;
+    return this.#news.promise;
   }
 
   #tell(): void {
     const news = this.#news;
     this.#news = undefined;
-    news?.tell();
+    news?.wake();
   }
 }

@@ -2,33 +2,33 @@ import type { Pool } from 'undici';
 import type { Instance } from './core/services.ts';
 
 /**
- * A connection is closed when it was idle this long, unless the instance announces its own limit. Shorter than the limits of common servers, because a request
- * that meets a closing connection is lost if it cannot be repeated.
+ * Idle timeout of a connection, unless the instance announces its own. Shorter than those of common servers, because a request that races with the
+ * server's close is lost if it cannot be repeated.
  */
 const IDLE_MS_MAX = 1_500;
-/** Instances are near. A machine that has died does not refuse connections, so its requests wait for this. */
+/** Short, because instances are on the local network. A dead host does not refuse connections, so its requests wait this long. */
 export const CONNECT_MS_MAX = 2_000;
 
-/** The connections to each instance. */
+/** One HTTP connection pool per instance. */
 export class Pools {
   readonly #pools = new Map<Instance, Pool>();
   #loading: Promise<void> | undefined;
   #Pool: typeof Pool | undefined;
   readonly #onLeft: (instance: Instance, answered: Promise<void>) => void;
 
-  /** `onLeft`: an instance has left with requests under way, and `answered` resolves when they have ended. */
+  /** `onLeft`: called when an instance is deregistered with requests in flight; `answered` resolves when they have ended. */
   constructor(onLeft: (instance: Instance, answered: Promise<void>) => void) {
     this.#onLeft = onLeft;
   }
 
-  /** Loads the HTTP client. It takes 20 MB, so a cluster without services does without it. */
+  /** Loads undici lazily: it takes 20 MB, which a cluster without services saves. */
   load(): Promise<void> {
     return (this.#loading ??= import('undici').then(({ Pool }) => {
       this.#Pool = Pool;
     }));
   }
 
-  /** Needs `load`. */
+  /** The pool for an instance. `load` must have resolved. */
   to(instance: Instance): Pool {
     let pool = this.#pools.get(instance);
     if (!pool) {

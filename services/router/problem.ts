@@ -3,7 +3,7 @@ import type { Http2ServerResponse } from 'node:http2';
 import type { Service } from './core/services.ts';
 import { TABLE_FRONTS } from './core/table-fronts.ts';
 
-/** Why the router answers itself, for people. */
+/** An error response that the router generates itself. */
 export interface Problem {
   readonly status: number;
   readonly text: string;
@@ -35,7 +35,7 @@ export const badAnswer = (service: Service, { message }: Error): Problem => ({
   text: `${nameOf(service)} has answered, but its answer is not valid HTTP: ${message}`,
 });
 
-/** As plain text, so that nothing in it can be taken for markup. */
+/** Sends the problem as plain text, so that nothing in it can be taken for markup. */
 export function answerProblem(response: ServerResponse | Http2ServerResponse, { status, text }: Problem): void {
   const body = `${text}\n`;
   response.writeHead(status, {

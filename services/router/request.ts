@@ -3,7 +3,7 @@ import type { Http2ServerRequest } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
 import type { Client } from './core/headers.ts';
 
-/** A request in HTTP/2 has the interface of one in HTTP/1.1, with these differences. */
+/** These helpers hide the differences between Node's HTTP/1.1 and HTTP/2 requests. */
 const streamOf = (request: IncomingMessage): Http2ServerRequest['stream'] | undefined =>
   request.httpVersionMajor === 2 ? (request as unknown as Http2ServerRequest).stream : undefined;
 
@@ -11,7 +11,7 @@ export function hostOf({ headers }: IncomingMessage): string | undefined {
   return (headers[':authority'] as string | undefined) ?? headers.host;
 }
 
-/** Such a request must be refused (RFC 9112, section 3.2): two programs on its way could take it for requests to different services. */
+/** Such a request must be refused (RFC 9112, section 3.2): a proxy and a server could disagree on which service it addresses. */
 export function hasSeveralHosts({ rawHeaders }: IncomingMessage): boolean {
   let count = 0;
   for (let i = 0; i < rawHeaders.length; i += 2) if (rawHeaders[i]!.length === 4 && rawHeaders[i]!.toLowerCase() === 'host') count++;

@@ -15,7 +15,7 @@ export const routerRole = {
       label: 'Services',
       key: 'router',
       entry: (address) => ({ http: address }),
-      // Browsers resolve every name below `localhost` to this machine.
+      // Browsers resolve every name below `localhost` to loopback.
       text: ({ http }: { http: string }) => `http://<name>.localhost:${http.slice(http.lastIndexOf(':') + 1)}`,
     },
   },

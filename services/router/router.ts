@@ -1,6 +1,6 @@
 /**
- * Sends each request to an instance of the service that its host names. If the instance cannot be reached, or ends before it answers, another one gets the
- * request if it can be repeated. If there is none, the request waits a moment for one.
+ * The reverse proxy. Sends each request to an instance of the service that its host names. If the instance is unreachable or dies before it responds,
+ * a repeatable request is retried on another one. Without any instance, the request waits briefly for one.
  */
 import { EventEmitter, once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
@@ -29,7 +29,7 @@ import { isIgnored, withoutUpgrade } from './without-upgrade.ts';
 
 /** How long a request waits for an instance: about the time that a service on one node needs for a new version. */
 const WAIT_MS = 10_000;
-/** The same for a service that a rule has scaled to zero: its rollout, and the time that an instance has to become healthy. */
+/** The wait for a service that is scaled to zero: enough for its rollout and for an instance to become healthy. */
 const WAIT_FOR_FIRST_MS = 60_000;
 
 export interface RouterOptions {
@@ -37,23 +37,23 @@ export interface RouterOptions {
   log: Logger;
   /** @default WAIT_MS */
   waitMs?: number;
-  /** A request waits for an instance. */
+  /** Called when a request waits for an instance. */
   onWait?(service: Service): void;
-  /** An instance has left the list with requests under way, and `answered` resolves when they have ended. */
+  /** Called when an instance is deregistered with requests in flight; `answered` resolves when they have ended. */
   onLeft?(instance: Instance, answered: Promise<void>): void;
 }
 
-/** A request, or a TCP connection, and what whoever sends it to an instance must know. */
+/** A request or TCP connection, as the retry loop in `#deliverTo` sees it. */
 interface Delivery {
-  /** Those that can get it. @default all of the service */
+  /** The eligible instances. @default all of the service */
   instances?(): ReadonlySet<Instance>;
-  /** Whether the client has left. */
+  /** Whether the client has disconnected. */
   isOver(): boolean;
-  /** `waiting`: where it notes the request until its answer begins. Errors: none. */
+  /** Makes one attempt. `waiting`: tracks the request until its response begins. Never rejects. */
   send(instance: Instance, waiting: Set<Waiting> | undefined): Promise<Failure | undefined>;
-  /** Whether another instance can get it after this failure. */
+  /** Whether another instance may be tried after this failure. */
   mayRepeat(failure: { sent: boolean }): boolean;
-  /** The last one that got the request. */
+  /** The last instance that got the request. */
   instance?: Instance;
 }
 
@@ -83,7 +83,7 @@ export class Router {
     );
   }
 
-  /** Call this after instances came or left, or another one has become the primary. */
+  /** Call this after instances were added or removed, or the primary has changed. */
   changed(): void {
     void this.#pools.load();
     this.answers.follow(this.#services.instances(), performance.now());
@@ -100,7 +100,7 @@ export class Router {
     });
   }
 
-  /** Upgraded and TCP connections have no natural end. */
+  /** Closes upgraded and TCP connections, which would not end by themselves. */
   endTunnels(): void {
     for (const socket of this.#tunnels) socket.destroy();
   }
@@ -131,7 +131,7 @@ export class Router {
     this.#count(service, delivery, response.writableEnded ? response.statusCode : undefined);
     const ms = performance.now() - startedMs;
     if (service) this.#metrics.requestSeconds.observe(labelsOf(service), ms / 1_000);
-    // A client that gave up has waited at least this long.
+    // Also recorded if the client gave up: the time is then a lower bound.
     if (delivery.instance) this.answers.note(delivery.instance, response.statusCode, ms);
   }
 
@@ -177,7 +177,7 @@ export class Router {
     this.#count(service, delivery, problem?.status ?? 101);
   }
 
-  /** The other instances of a service, also those that have left it and still have TCP connections, such as a standby that has fallen behind. */
+  /** The service's other instances, including deregistered ones that still have TCP connections, such as a lagging standby. */
   #besides(instance: Instance, { application, role, instances }: Service): Instance[] {
     const addressOf = ({ host, port }: Instance): string => `${host}:${port}`;
     const connected = [...this.#forwarded.values()].filter((each) => each.application === application && each.role === role);
@@ -202,7 +202,7 @@ export class Router {
     await this.#pools.load();
     const tried = new Set<Instance>();
     const isMeant = service.split?.next();
-    // A request that is too much for one instance must not freeze them all.
+    // A request moves off a frozen instance only once, so that a request that freezes instances cannot freeze them all.
     let mayMove = true;
     const isAsleep = service.isScaled && service.instances.size === 0;
     const untilMs = performance.now() + (isAsleep ? WAIT_FOR_FIRST_MS : this.#waitMs);

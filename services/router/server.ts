@@ -45,7 +45,7 @@ export async function routeServices(
   const services = new Services();
   const onWait = (service: Service): void => reporter?.waits(service);
   const onLeft = (instance: Instance, answered: Promise<void>): void => {
-    // A front of tables has no agent, and waits for its requests by itself.
+    // An OTS frontend has no agent, and drains its requests by itself.
     if (instance.application !== TABLE_FRONTS.application) void reportRequests(nuwa, instance, { answered, log });
   };
   const router = new Router({ services, log, onWait, onLeft, ...(waitMs === undefined ? {} : { waitMs }) });
@@ -64,7 +64,7 @@ export async function routeServices(
   ]);
   const endpoint = await serveEndpoint({ ...options, http2: true }, (server) => router.serve(server));
   reporter = reportLoad(nuwa, { services, log });
-  // Now that the router before has stopped, its ports are free.
+  // The previous router has stopped by now, so its ports are free.
   ports = new TcpPorts({
     host: endpoint.host,
     onConnection: (service, socket) => void router.forward(service, socket),

@@ -7,7 +7,7 @@ import type { ClosedPort } from '../dayu/contract.ts';
 import type { Service } from './core/services.ts';
 import { TCP_OPTIONS } from './forward.ts';
 
-/** Another router on this machine may have the port until it stops. During an upgrade, that is soon, and clients are refused meanwhile. */
+/** Retry delays for a port in use. Fast at first: in an upgrade the old router releases it soon, and clients are refused meanwhile. */
 const SOON_MS = 20;
 const SOON_ATTEMPTS = 500;
 const LATER_MS = 1_000;
@@ -19,7 +19,7 @@ interface OpenPort {
 }
 
 export interface TcpPortsOptions {
-  /** The address of this machine at which the ports are open. */
+  /** The local address to listen on. */
   host: string;
   onConnection(service: Service, socket: Socket): void;
   /** Called when a port can't be opened. `over` resolves when it is open, or no longer wanted. */
@@ -27,7 +27,7 @@ export interface TcpPortsOptions {
   log: Logger;
 }
 
-/** The TCP ports of this router, each of which leads to a service. */
+/** The TCP ports of this router, each of which forwards to a service. */
 export class TcpPorts {
   readonly #options: TcpPortsOptions;
   readonly #open = new Map<number, OpenPort>();
@@ -36,7 +36,7 @@ export class TcpPorts {
     this.#options = options;
   }
 
-  /** Opens these ports, and closes all others. Connections that are open stay. */
+  /** Opens these ports, and closes all others. Established connections are kept. */
   set(wanted: ReadonlyMap<number, Service>): void {
     for (const [port, { server, closing }] of this.#open) {
       if (wanted.has(port)) continue;

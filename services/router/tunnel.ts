@@ -15,7 +15,7 @@ export interface Upgrade {
   readonly head: Buffer;
 }
 
-/** Asks an instance for the upgrade, and then connects both sides. @returns when the connection has ended, or with the failure if there was no answer */
+/** Forwards an upgrade request and joins both sockets. Resolves when the connection ends, or with the failure if there was no response. */
 export function tunnel(
   { request, socket, head }: Upgrade,
   { host, port }: Instance,
@@ -47,7 +47,7 @@ export function tunnel(
       far.once('close', () => resolve(undefined));
     });
     asked.once('response', (answer) => {
-      // An ordinary answer: the instance refuses the upgrade.
+      // A normal response: the instance refuses the upgrade.
       const response = lastResponse({ request, socket });
       response.writeHead(answer.statusCode!, answer.statusMessage, responseHeaders(answer.headers));
       answer.pipe(response);
@@ -58,7 +58,7 @@ export function tunnel(
   });
 }
 
-/** An ordinary answer on a connection that Node has handed over for an upgrade. The connection ends with it. */
+/** A normal HTTP response on a socket that Node has handed over for an upgrade. The connection closes after it. */
 export function lastResponse({ request, socket }: Omit<Upgrade, 'head'>): ServerResponse {
   const response = new ServerResponse(request);
   response.shouldKeepAlive = false;

@@ -2,8 +2,8 @@ import type { IncomingMessage, Server } from 'node:http';
 import type { Upgrade } from './tunnel.ts';
 
 /**
- * Some clients, such as Java's, offer HTTP/2 with their first request. A server may ignore that, but Node hands over every connection on which an upgrade is
- * offered, and does not read the body.
+ * Whether the request offers an h2c upgrade, as some clients such as Java's do. A server may ignore that, but Node hands over every connection on
+ * which an upgrade is offered, and does not read the body.
  */
 export function isIgnored({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'h2c';

@@ -6,7 +6,7 @@ import type { AnomalyStore } from './store.ts';
 /** Dependencies of Shennong's operations. */
 export interface ShennongContext {
   readonly store: AnomalyStore;
-  /** The current targets. */
+  /** The current scrape targets for Prometheus. */
   targets(): TargetGroup[];
   readonly events: Counter<'alert' | 'status'>;
   readonly log: Logger;

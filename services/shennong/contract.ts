@@ -55,7 +55,7 @@ export const shennongService = defineService(SHENNONG_SERVICE, {
       response: z.object({ events: z.array(anomalySchema) }),
       access: { operation: 'read', on: wholeOf('shennong') },
     }),
-    /** The records that have not ended, the oldest first. */
+    /** The records of alerts that are still firing, the oldest first. */
     firing: idempotentMethod({
       response: z.object({ events: z.array(anomalySchema) }),
       access: { operation: 'read', on: wholeOf('shennong') },

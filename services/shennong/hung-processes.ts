@@ -1,6 +1,6 @@
 /**
- * Finds processes that hang. Such a process loses its registration, as a dead one does. But the system still accepts connections to its port, and then nothing
- * answers. So each process that leaves the list gets one request, which stays open until it answers or its port closes.
+ * Detects hung processes. A hung process loses its registration like a dead one, but the kernel still accepts connections to its port, and then
+ * nothing responds. So each deregistered process gets one probe request, which stays open until it responds or its port closes.
  */
 import { connect, type Socket } from 'node:net';
 import { hostname } from 'node:os';
@@ -8,7 +8,7 @@ import type { Sample } from '../base/metrics.ts';
 import { serviceInfoSchema } from '../nuwa/contract.ts';
 
 const SILENT_MS = 5_000;
-/** So that the connection also ends with a machine that is switched off. */
+/** TCP keep-alive, so that the probe also ends if the host is switched off. */
 const KEEP_ALIVE_MS = 10_000;
 
 type Labels = 'role' | 'node' | 'host' | 'pid';
@@ -16,13 +16,13 @@ type Labels = 'role' | 'node' | 'host' | 'pid';
 export class HungProcesses {
   readonly #asked = new Map<Socket, { labels: Record<Labels, string>; connectedAtMs?: number }>();
 
-  /** `registration`: of a process that has left the list. */
+  /** Probes a process that has lost its registration. */
   ask(registration: unknown): void {
     const { data } = serviceInfoSchema.safeParse(registration);
     if (!data || !URL.canParse(data.address)) return;
     const { hostname: address, port } = new URL(data.address);
     const { role = '', host = '' } = data.attributes;
-    // Such an address of another machine would lead to a stranger here.
+    // Another host's loopback address would reach an unrelated process here.
     if (/^(127\.|\[::1\]|localhost$)/.test(address) && host !== hostname()) return;
     const asked = { labels: { role: String(role), node: data.node ?? '', host: String(host), pid: String(data.pid ?? '') } };
     const socket = connect({

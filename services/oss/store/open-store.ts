@@ -28,10 +28,10 @@ export interface OpenStoreOptions {
 }
 
 export interface OpenStore extends ObjectStore {
-  /** Does some of the work that frees the space of deleted small objects. @returns what was copied; undefined if there is nothing to do */
+  /** Runs one compaction step, to free the space of deleted small objects. @returns what was copied; undefined if there is nothing to do */
   compact(): Promise<{ objects: number; bytes: number } | undefined>;
   needsCompaction(): Promise<boolean>;
-  /** Makes objects of files in Pangu, in one transaction. Errors: NoSuchBucket, BucketNotEmpty (it may not replace what is there). */
+  /** Moves Pangu files into objects, in one transaction. Errors: NoSuchBucket, BucketNotEmpty (objects exist and `overwrite` is off). */
   publish(publication: Omit<ObjectPublication, 'bucket'> & { bucket: string }): Promise<void>;
   close(): Promise<void>;
 }

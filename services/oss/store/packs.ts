@@ -10,11 +10,11 @@ export const PACK_BYTES_MAX = 512 * 1024 * 1024;
 interface Pack {
   readonly id: number;
   readonly writer: PanguLog;
-  /** With those that are being written. */
+  /** Size of the pack, including appends in flight. */
   bytes: number;
 }
 
-/** Small objects, one after the other in logs of Pangu. Each process writes logs of its own. */
+/** Appends small objects to packs, which are Pangu logs. Each process writes its own packs. */
 export class Packs {
   readonly #db: Database;
   readonly #pangu: Pick<PanguClient, 'openLog'>;
@@ -25,7 +25,7 @@ export class Packs {
     this.#pangu = pangu;
   }
 
-  /** Shows that the open pack is in use, even while all of its objects are deleted. Call it more often than once in UNUSED_MS. */
+  /** Protects the open pack from garbage collection, even if all its objects are deleted. Call it more often than every UNUSED_MS. */
   async touch(): Promise<void> {
     const pack = await this.#pack;
     if (pack) await touchFile(this.#db, pack.id);
@@ -67,12 +67,12 @@ export class Packs {
     return { id, writer: await this.#pangu.openLog(pathOfFile(id), { parents: true }), bytes: 0 };
   }
 
-  /** The next record goes into a new pack. */
+  /** Closes the pack, so that the next record goes into a new one. */
   #leave(pack: Pack): void {
     void this.#pack?.then((current) => {
       if (current !== pack) return;
       this.#pack = undefined;
-      // If the database is away, the size stays unknown.
+      // If the database is unreachable, the size stays unknown.
       void this.#end(pack).catch(() => {});
     });
   }

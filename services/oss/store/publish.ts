@@ -12,7 +12,7 @@ import { listObjects } from './list.ts';
 import { type Replacement, replaceLatest } from './replace.ts';
 
 const MOVES_AT_ONCE = 16;
-/** A publication is not repeated after this time. */
+/** How long publication ids are remembered; no retry comes later than this. */
 const KEPT_MS = 30 * 86_400_000;
 
 export interface PublishContext {
@@ -26,12 +26,12 @@ export interface ObjectPublication {
   readonly bucket: { readonly id: number; readonly name: string };
   readonly prefix: string;
   readonly overwrite: boolean;
-  /** Other objects below the prefix stay. Without `overwrite`, only those with the same keys are in the way. */
+  /** Keep other objects below the prefix. Without `overwrite`, only objects with the same keys conflict. */
   readonly keepsOthers?: boolean;
   readonly files: readonly { readonly from: string; readonly name: string }[];
 }
 
-/** Makes objects of files in Pangu. Errors: BucketNotEmpty, if objects are there that it may not replace. */
+/** Moves Pangu files into objects atomically; idempotent by `id`. Errors: BucketNotEmpty, if objects exist that may not be replaced. */
 export async function publishFiles(context: PublishContext, publication: ObjectPublication): Promise<void> {
   const { db, shard } = context;
   const { id, bucket, prefix, overwrite, keepsOthers = false, files } = publication;
@@ -44,7 +44,7 @@ export async function publishFiles(context: PublishContext, publication: ObjectP
     const fresh: Replacement[] = files.map(({ name }, i) => ({
       bucket: bucket.name,
       key: `${prefix}${name}`,
-      // Like that of an upload in parts, it says nothing about the bytes.
+      // A random ETag in multipart format, which clients don't take for an MD5.
       object: { content: contents[i]!, etag: `${randomBytes(16).toString('hex')}-1`, details: {} },
       ...(keepsOthers && !overwrite ? { condition: (current) => refuseExisting(current, bucket.name) } : {}),
     }));
@@ -70,7 +70,7 @@ function refuseExisting(current: ObjectVersion | undefined, bucket: string): voi
   if (current && !current.isDeleteMarker) throw new S3Error('BucketNotEmpty', `${bucket}/${current.key} exists.`);
 }
 
-/** Until it is done, a publication refers to its files, which keeps them. */
+/** An unfinished publication holds a reference to each of its files, so that they are not garbage-collected. */
 function hold(references: References, files: readonly number[], sign: 1 | -1): void {
   for (const id of files) references.add({ extents: [[id, 0, 0]] }, sign);
 }
@@ -87,7 +87,7 @@ function forgetOld(db: Database): Promise<void> {
   });
 }
 
-/** @returns the files that its objects get; undefined if it was done before */
+/** Records the publication. @returns the file ids for its objects; undefined if it is already done */
 async function begin(db: Database, id: string, count: number): Promise<readonly number[] | undefined> {
   return inTransaction(db, async (tx) => {
     const [known] = await tx.select().from(publications).where(eq(publications.id, id));
@@ -117,7 +117,7 @@ async function takeFiles({ pangu }: PublishContext, files: ObjectPublication['fi
     async ([i, id]) => {
       const path = pathOfFile(id);
       await pangu.rename(files[i]!.from, path).catch(async (error) => {
-        // It was moved before an interruption.
+        // An interrupted attempt may have moved the file already.
         if (!hasCode(error, 'ENOENT')) throw error;
         await pangu.stat(path).catch(() => {
           throw error;

@@ -4,15 +4,15 @@ import type { Content, Extent } from '../store-contract.ts';
 import { pathOfFile } from './files.ts';
 import type { RecentBytes } from './recent-bytes.ts';
 
-/** More bytes come as a stream. */
+/** Larger reads return a stream. */
 const BUFFER_BYTES_MAX = 1024 * 1024;
 const OPEN_MAX = 256;
 
-/** Files do not change where an object has its bytes, so they may stay open. */
+/** Reads object data from Pangu. Written ranges never change, so file handles are cached. */
 export class Reader {
   readonly #pangu: Pick<PanguClient, 'open' | 'createReadStream'>;
   readonly #recent: RecentBytes;
-  /** The one that was used last is at the end. */
+  /** LRU cache of open files, the most recently used last. */
   readonly #open = new Map<number, Promise<PanguFile>>();
 
   constructor(pangu: Pick<PanguClient, 'open' | 'createReadStream'>, recent: RecentBytes) {
@@ -59,14 +59,14 @@ export class Reader {
     this.#open.set(id, file);
     if (!known) {
       file.catch(() => this.#open.delete(id));
-      // Its readers may still use it, and it holds nothing but memory.
+      // Evict without closing: readers may still use the handle, and it holds only memory.
       if (this.#open.size > OPEN_MAX) this.#open.delete(this.#open.keys().next().value!);
     }
     return file;
   }
 }
 
-/** The parts of files that have the bytes from `start` to `end`. */
+/** The file ranges that hold the content's bytes from `start` to `end`. */
 function rangesOf({ extents }: Content, start: number, end: number): Extent[] {
   const ranges: Extent[] = [];
   let at = 0;

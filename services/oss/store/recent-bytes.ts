@@ -1,12 +1,12 @@
 import type { Extent } from '../store-contract.ts';
 
 const BYTES_MAX = 32 * 1024 * 1024;
-/** Larger pieces would drive out too many small ones. */
+/** Larger entries would evict too many small ones. */
 const PIECE_BYTES_MAX = 64 * 1024;
 
-/** Small objects that were written or read last. Stored bytes never change, so they are never out of date. */
+/** LRU cache of small objects' bytes. Stored bytes never change, so entries need no invalidation. */
 export class RecentBytes {
-  /** The piece that was used last is at the end. */
+  /** The most recently used entry is last. */
   readonly #pieces = new Map<string, Buffer>();
   #bytes = 0;
 

@@ -6,7 +6,7 @@ import { References } from './files.ts';
 import { checkQuota, Usage } from './usage.ts';
 import { asBytea, toVersion, VERSION_COLUMNS, type VersionRow } from './version-row.ts';
 
-/** What takes the place of the latest version of a key: an object, or nothing. */
+/** A write to one key: a new object, or a delete if `object` is absent. */
 export interface Replacement {
   readonly bucket: string;
   readonly key: string;
@@ -14,11 +14,11 @@ export interface Replacement {
   readonly condition?: Condition | undefined;
 }
 
-/** The new row, if there is one; or why the condition or a limit forbids it. */
+/** The new and the previous row, if any; or the error of a failed precondition or quota. */
 export type Outcome = { row?: VersionRow; before?: VersionRow } | { refused: unknown };
 
 interface Place {
-  /** Of the replacement. */
+  /** Index in the list of replacements. */
   index: number;
   bucket: number;
   versioning: Versioning;
@@ -27,8 +27,8 @@ interface Place {
 }
 
 /**
- * Replaces the latest versions of several keys, which must differ. With versioning, the old ones stay and a delete marker stands for an object that is removed.
- * Rows are locked in a fixed order. If somebody else writes a new key at the same moment, the transaction fails with a conflict.
+ * Replaces the latest versions of several distinct keys. With versioning, the old versions stay and a delete adds a delete marker. Rows are locked in
+ * a fixed order. If another transaction creates the same new key concurrently, this one fails with a conflict.
  */
 export async function replaceLatest(
   tx: Queryable,
@@ -41,7 +41,7 @@ export async function replaceLatest(
   const accepted = await keepAllowed(tx, places, replacements, outcomes);
 
   const old = accepted.filter(({ current }) => current !== undefined);
-  // A key without a latest version has none at all.
+  // A key without a latest version has no versions to remove.
   const gone = await removeNullVersions(
     tx,
     old.filter(({ versioning }) => versioning !== 'enabled'),

@@ -10,6 +10,7 @@ import { toVersion } from './version-row.ts';
 
 const FOREIGN_KEY_VIOLATION = '23503';
 
+/** Multipart uploads and their parts, as rows in Postgres. */
 export class Uploads {
   readonly #db: Database;
   readonly #shard: number;
@@ -43,7 +44,7 @@ export class Uploads {
   putPart({ id }: Pick<Upload, 'id'>, { content, ...part }: Omit<Part, 'modifiedAtMs'>): Promise<Part> {
     const { size, extents } = content;
     return inTransaction(this.#db, async (tx) => {
-      // A completion waits for this part, or this part finds no upload.
+      // This lock makes a concurrent completion wait for the part; if the completion was first, no upload is found.
       const [upload] = await tx.select({ id: uploads.id }).from(uploads).where(eq(uploads.id, id)).for('key share');
       if (!upload) throw noSuchUpload(id);
       const isThis = and(eq(parts.upload, id), eq(parts.number, part.number));

@@ -5,7 +5,7 @@ import { S3Error } from '../error.ts';
 import { buckets, usage } from '../tables.ts';
 import type { VersionRow } from './version-row.ts';
 
-/** Processes that count in the same shard wait for each other. */
+/** Number of counter shards per bucket. Processes that use the same shard contend for its row. */
 export const SHARDS = 16;
 
 /** How many objects and bytes a transaction adds to each bucket. */
@@ -50,7 +50,7 @@ export async function usageOf(db: Queryable, bucket: number): Promise<{ objects:
   return row!;
 }
 
-/** What is written at the same moment may exceed it. Errors: QuotaExceeded. */
+/** Concurrent writes may exceed the quota together. Errors: QuotaExceeded. */
 export async function checkQuota(tx: Queryable, bucket: number, more: { objects: number; bytes: number }): Promise<void> {
   const [limits] = await tx
     .select({ bytesMax: buckets.bytesMax, objectsMax: buckets.objectsMax })

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import type { Content, Extent, ObjectDetails, ObjectVersion } from '../store-contract.ts';
 
-/** A row of `oss.versions` as statements of this room select it with VERSION_COLUMNS. */
+/** A row of `oss.versions`, as selected with VERSION_COLUMNS. */
 export interface VersionRow {
   key: Buffer;
   sequence: number;
@@ -15,7 +15,7 @@ export interface VersionRow {
   modifiedAtMs: number;
 }
 
-/** Of the table `v`. */
+/** Select list for `oss.versions` under the alias `v`. */
 export const VERSION_COLUMNS = sql.raw(`
   v.key, v.sequence, v.is_latest as "isLatest", v.is_null as "isNull", v.is_delete_marker as "isDeleteMarker", v.size, v.etag, v.extents, v.details,
   floor(extract(epoch from v.modified_at) * 1000)::float8 as "modifiedAtMs"`);
@@ -49,5 +49,5 @@ export function toVersion(row: VersionRow): ObjectVersion {
 
 export const contentOf = ({ size, extents }: Pick<VersionRow, 'size' | 'extents'>): Content => ({ size, extents });
 
-/** For JSON that Postgres turns into `bytea`. */
+/** Hex form of a key, for JSON that Postgres converts to `bytea`. */
 export const asBytea = (key: string): string => `\\x${Buffer.from(key, 'utf8').toString('hex')}`;

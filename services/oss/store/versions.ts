@@ -12,7 +12,7 @@ interface Place {
   readonly key: string;
 }
 
-/** Looks up latest versions. Look-ups that arrive at the same time share a statement. */
+/** Looks up latest versions. Concurrent lookups are batched into one statement. */
 export class LatestVersions {
   readonly #gather: Gather<Place, ObjectVersion | undefined>;
 
@@ -68,14 +68,14 @@ async function rowOf(
   return row;
 }
 
-/** Removes one version for good. If it was the latest, the one before it takes its place. */
+/** Deletes one version permanently. If it was the latest, the previous one becomes the latest. */
 export function removeVersion(
   db: Database,
   place: Place,
   { versionId, condition, shard }: { versionId: string; condition?: Condition | undefined; shard: number },
 ): Promise<Removed> {
   return inTransaction(db, async (tx) => {
-    // Whoever writes this key locks its latest version first.
+    // Every writer of this key locks its latest version first.
     await rowOf(tx, place, undefined, sql`for update`);
     const row = await rowOf(tx, place, versionId, sql`for update`);
     condition?.(row && toVersion(row));

@@ -14,7 +14,7 @@ export interface WriteContext {
   recent: RecentBytes;
 }
 
-/** Parts of uploads also get files of their own, so that an object has either one range of a pack or none. */
+/** Stores bytes: small objects in a pack, others in their own file. Parts always get a file, so an object has at most one pack range. */
 export async function write(
   { db, pangu, packs, recent }: WriteContext,
   source: AsyncIterable<Uint8Array>,
@@ -51,7 +51,7 @@ export async function write(
     await file.close();
     await touchFile(db, id);
   } catch (error) {
-    // Its row goes with all unused files.
+    // The file's row is garbage-collected later.
     await file.abort().catch(() => {});
     await pieces.return?.();
     throw error;

@@ -14,7 +14,7 @@ export interface WorkContext {
   openCredentials(sealed: string): Promise<Credentials>;
 }
 
-/** Works until the time is over or all is done. */
+/** Runs one step of a kind of work, until the step's time is up or all is done. */
 export type Doing = (
   context: WorkContext,
   work: OssWork,

@@ -5,7 +5,7 @@ import type { Credentials, WorkContext } from './context.ts';
 
 const PLACE = 'import credentials';
 
-/** Secrets of the cluster's own access keys are made with the same key. */
+/** Derives a separate key, because the secrets of the cluster's own access keys come from the cluster key too. */
 const keyFor = (clusterKey: Uint8Array): Buffer => Buffer.from(hkdfSync('sha256', clusterKey, '', PLACE, 32));
 
 async function open(clusterKey: Uint8Array, sealed: string): Promise<Credentials> {
@@ -14,7 +14,7 @@ async function open(clusterKey: Uint8Array, sealed: string): Promise<Credentials
   return credentialsSchema.parse(JSON.parse(text));
 }
 
-/** Encrypts access keys of other services with the cluster's key, so that they can stand in the document of a workflow. */
+/** Encrypts access keys of other services with the cluster's key, so that they can be part of a workflow's input. */
 export const credentialsFor = (clusterKey: Uint8Array): Pick<WorkContext, 'openCredentials' | 'sealCredentials'> => ({
   sealCredentials: (credentials) => seal(keyFor(clusterKey), PLACE, JSON.stringify(credentials)),
   openCredentials: (sealed) => open(clusterKey, sealed),

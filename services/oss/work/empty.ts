@@ -7,11 +7,11 @@ import { endUpload } from './end-upload.ts';
 
 const PAGE = 200;
 
-/** Removes all versions and uploads of a bucket. What is locked against deletion stays. */
+/** Removes all versions and uploads of a bucket, except versions under Object Lock. */
 export const empty: Doing = async ({ store, nowMs }, { bucket, removeBucket }, pace, cursor) => {
   let after = cursor === undefined ? undefined : (JSON.parse(cursor) as { key: string; versionId?: string; left: number });
   let left = after?.left ?? 0;
-  // Removals of latest versions share transactions. Without versioning, there are no others.
+  // Without versioning, every version is the latest, and such deletes can be batched into shared transactions.
   const isPlain = (await store.bucket(bucket!)).versioning === 'off';
   while (pace.hasTime) {
     const { versions, next } = await store.listVersions(bucket!, { max: PAGE, after: after?.key, afterVersion: after?.versionId });

@@ -20,7 +20,7 @@ const DOINGS: Readonly<Record<OssWorkKind, () => Promise<Doing>>> = {
   lifecycle: async () => lifecycle,
   compact: async () => compact,
   empty: async () => empty,
-  // The S3 client takes much memory.
+  // Loaded lazily, because the S3 client takes much memory.
   import: async () => (await import('./import.ts')).importObjects,
 };
 
@@ -32,7 +32,7 @@ interface StepRequest {
   objectsPerSecond?: number | undefined;
 }
 
-/** Answers the service `oss-work`. */
+/** Handlers of the RPC service `oss-work`. */
 export const workHandlers = (context: WorkContext) => ({
   step: async ({ kind, work, cursor, ...limits }: StepRequest): Promise<OssStep> => {
     const pace = new Pace(limits);

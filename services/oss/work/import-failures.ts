@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 
-/** Something is wrong with one object. */
+/** An import error that concerns a single object. */
 export class ObjectFailure extends Error {}
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -9,7 +9,7 @@ const REASONS: Readonly<Record<string, string>> = {
   PreconditionFailed: 'it was changed meanwhile',
 };
 
-/** Answers about the access key, the clock or the bucket. They would be the same for all objects. */
+/** Errors about the access key, the clock or the bucket, which would be the same for all objects. */
 const ABOUT_ALL = [
   'AccountProblem',
   'AllAccessDisabled',
@@ -23,21 +23,21 @@ const ABOUT_ALL = [
   'TokenRefreshRequired',
 ];
 
-/** The status of an answer that may be another one later: too slow, or too many requests. */
+/** Retryable HTTP statuses: server errors, timeouts and throttling. */
 const isTemporary = (status: number): boolean => status >= 500 || status === 408 || status === 429;
 
-/** The service may be starting, or the network may be down. Anything else, such as an unknown host name or a wrong certificate, needs a person. */
+/** The service may be starting, or the network may be down. Other errors, such as an unknown host or a bad certificate, need an operator. */
 const TEMPORARY_CODES = ['EAI_AGAIN', 'ECONNREFUSED', 'ECONNRESET', 'EHOSTUNREACH', 'ENETUNREACH', 'EPIPE', 'ETIMEDOUT'];
 
 interface ServiceError {
   readonly name?: string;
   readonly message?: string;
   readonly code?: string;
-  /** The S3 client adds it to all errors of requests. The status is absent if there was no answer. */
+  /** The S3 client adds this to every request error. The status is absent if there was no response. */
   readonly $metadata?: { readonly httpStatusCode?: number };
 }
 
-/** What went wrong with the other service, and whether it can pass by itself. Undefined if the error comes from elsewhere. */
+/** Describes an error of the source service, and whether it is temporary. Undefined if the error comes from elsewhere. */
 export function failureOfService(error: unknown): { reason: string; isTemporary: boolean } | undefined {
   const { name = '', code = '', message, $metadata } = error as ServiceError;
   if (!$metadata) return undefined;
@@ -50,7 +50,7 @@ export function failureOfService(error: unknown): { reason: string; isTemporary:
   return { reason: `refused: ${what}${hint}`, isTemporary: false };
 }
 
-/** Why this object can't be copied although others can. Undefined if the error is about all of them, or may soon be over. */
+/** Why this one object can't be copied. Undefined if the error concerns all objects, or is temporary. */
 export function reasonOf(error: unknown): string | undefined {
   if (error instanceof ObjectFailure) return error.message;
   const { name = '', $metadata } = error as ServiceError;

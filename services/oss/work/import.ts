@@ -15,24 +15,24 @@ import type { Doing, WorkContext } from './context.ts';
 import { ObjectFailure, reasonOf } from './import-failures.ts';
 
 const AT_ONCE = 8;
-/** Without it, an address that never answers would keep the reason back for minutes. The client tries three times. */
+/** Without a timeout, an unresponsive address would delay the error message for minutes. The client tries three times. */
 const CONNECT_MS = 3_000;
-/** The list is part of the workflow's history, and a key can have 1 KiB. The log of the process has all of them. */
+/** Limit of listed failures, because the list is in the workflow's history and a key can have 1 KiB. The process log has all of them. */
 const LISTED_MAX = 100;
 
 interface Cursor {
-  /** The last key of which all before it are done. Undefined if there is none yet. */
+  /** All keys up to this one are done. Undefined at the start. */
   readonly after?: string | undefined;
-  /** How many objects could not be copied, and the first of them with the reasons. */
+  /** Number of objects that could not be copied; `listed` has the first ones with their reasons. */
   readonly failed?: number;
   readonly listed?: readonly string[];
-  /** Only the report is left to do. */
+  /** Copying has ended; only the failures remain to be reported. */
   readonly isOver?: boolean;
 }
 
 /**
- * Copies objects from another S3 service. One that is there already, with the same size and ETag, is left out. Single objects that can't be copied don't stop
- * the others. The work then ends as failed, with a list of them, so that nobody takes the copy for complete.
+ * Copies objects from another S3 service, skipping those that exist with the same size and ETag. An object that can't be copied doesn't stop the
+ * others. The work then ends as failed, with a list of such objects, so that the copy is not mistaken for complete.
  */
 export const importObjects: Doing = async (context, work, pace, cursor) => {
   const from = work.from!;
@@ -76,7 +76,7 @@ export const importObjects: Doing = async (context, work, pace, cursor) => {
       );
       after = objects[started - 1]?.key ?? after;
       if (page.IsTruncated || started < objects.length) continue;
-      // Reported by a step of its own, so that the objects of this one are counted.
+      // Failures are reported by an extra step, so that this step's objects are still counted.
       return failed === 0 ? { done: true } : { done: false, cursor: JSON.stringify({ failed, listed, isOver: true } satisfies Cursor) };
     }
     return { done: false, cursor: JSON.stringify({ after, failed, listed } satisfies Cursor) };
@@ -107,7 +107,7 @@ async function copy(
   const answer = await client.send(new GetObjectCommand({ Bucket: work.from!.bucket, Key: key, IfMatch: `"${etag}"` }));
   const body = answer.Body as Readable;
   const content = await store.writeBytes(body).catch((error) => {
-    // Marked as the client marks errors of requests, to tell it from an error of this cluster.
+    // `$metadata` marks the error as the source's, like the S3 client's own errors, and not this cluster's.
     throw body.errored ? Object.assign(body.errored, { $metadata: {} }) : error;
   });
   // Some services decompress objects when they send them.

@@ -10,11 +10,11 @@ const PAGE = 1_000;
 
 interface Cursor {
   readonly bucket: string;
-  /** The last key that was judged. */
+  /** The last key that was evaluated. */
   readonly key?: string;
 }
 
-/** Removes what the rules of buckets say. A key is judged with all its versions. */
+/** Applies the lifecycle rules of buckets. Each key is evaluated with all its versions. */
 export const lifecycle: Doing = async (context, { bucket: only }, pace, cursor) => {
   const { store } = context;
   const at = cursor === undefined ? undefined : (JSON.parse(cursor) as Cursor);
@@ -33,7 +33,7 @@ export const lifecycle: Doing = async (context, { bucket: only }, pace, cursor) 
   return { done: true };
 };
 
-/** @returns where to go on, if the time is over */
+/** @returns the cursor to resume from, if the step's time is up */
 async function inBucket(
   context: WorkContext,
   { bucket, rules, after }: { bucket: string; rules: readonly LifecycleRule[]; after: string | undefined },
@@ -57,7 +57,7 @@ export const rulesOf = ({ settings }: Pick<Bucket, 'settings'>): readonly Lifecy
   return rules?.some(({ enabled }) => enabled) ? rules : undefined;
 };
 
-/** Whole keys: the versions of the last one may go on in the next page. @returns `last`: if there is more */
+/** The next keys, each with all its versions; a key that may continue on the next page is left out. `last` is set if there are more. */
 async function nextKeys(
   store: WorkContext['store'],
   bucket: string,
@@ -82,7 +82,7 @@ async function removeExpired({ store, log, nowMs }: WorkContext, bucket: string,
   for (const { version, rule, how } of all) {
     const { key, versionId, content, details } = version;
     if (how === 'remove' && isLocked(details, nowMs())) continue;
-    // Somebody may have written it again since it was listed.
+    // The object may have been overwritten since it was listed.
     let isSame = true;
     const condition = (current: ObjectVersion | undefined): void => {
       isSame = current?.versionId === versionId && current.modifiedAtMs === version.modifiedAtMs;

@@ -6,7 +6,7 @@ import type { Following } from './follow-services.ts';
 
 const namesSchema = z.array(z.string());
 
-/** Keeps what the master says about the requests of each application as it is in Nuwa, until the signal aborts. @returns when it was read once */
+/** Mirrors the routing settings that Dayu's master keeps in Nuwa, until the signal aborts. Resolves after the first snapshot. */
 export async function followRoutes(
   nuwa: Pick<NuwaClient, 'follow'>,
   { services, onChange, signal, log }: Following,
@@ -33,6 +33,6 @@ function parsed<T>(schema: z.ZodType<T>, value: Uint8Array | undefined): T | und
   try {
     return value && schema.parse(JSON.parse(Buffer.from(value).toString()));
   } catch {
-    return undefined; // somebody else's node
+    return undefined; // not a routing setting
   }
 }

@@ -6,7 +6,7 @@ import { type Followed, type NuwaClient, parseServiceInfo, SERVICES_PATH } from 
 import type { Registered, Services } from '../core/services.ts';
 import { frontIn } from '../core/table-fronts.ts';
 
-/** An application with only this role has it in the name of its directory. */
+/** Nuwa directory of an application's `web` role: `<application>-web`. */
 const WEB_DIRECTORY = /^(.+)-(web)$/;
 
 export interface Following {
@@ -18,9 +18,9 @@ export interface Following {
 }
 
 /**
- * Keeps the list of services as it is in Nuwa, until the signal aborts. While Nuwa does not answer, the list stays as it is.
+ * Mirrors the service registry in Nuwa, until the signal aborts. While Nuwa is unreachable, the last known list is kept.
  *
- * @returns when the first list was read; `ended` resolves when the following has ended
+ * @returns after the first snapshot; `ended` resolves when the watch has ended
  */
 export async function followServices(nuwa: Pick<NuwaClient, 'follow'>, following: Following): Promise<{ ended: Promise<void> }> {
   const { services, onChange, signal, log } = following;
@@ -40,13 +40,13 @@ function take(services: Services, news: Followed): boolean {
 function note(services: Services, path: string, value?: Uint8Array): boolean {
   const [directory = '', instance] = path.slice(SERVICES_PATH.length + 1).split('/');
   if (instance !== undefined) return services.set(path, value && registeredIn(value));
-  // The directory stays when all instances are gone, so a service that is down now can be told from none.
+  // The directory outlives its instances, so a service that is down can be told from one that does not exist.
   const [, application, role] = WEB_DIRECTORY.exec(directory) ?? [];
   if (application !== undefined) services.add(application, role!);
   return false;
 }
 
-/** An instance of Dayu, which has an application, or a process with a front of tables. */
+/** Parses a registration: a Dayu instance, which names its application, or a process with an OTS frontend. */
 function registeredIn(value: Uint8Array): Registered | undefined {
   try {
     const { address, pid, attributes } = parseServiceInfo(value);
@@ -58,6 +58,6 @@ function registeredIn(value: Uint8Array): Registered | undefined {
     const isPrimary = typeof attributes.primary === 'boolean' ? attributes.primary : undefined;
     return { application, role, version: String(version), host, port, pid, isPrimary, isLeaving: attributes.leaving === true };
   } catch {
-    return undefined; // somebody else's node
+    return undefined; // not a service registration
   }
 }

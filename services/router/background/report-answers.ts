@@ -10,7 +10,7 @@ import { writeReport } from './write-report.ts';
 
 const KEPT_MS = 3_000;
 
-/** Tells the gates of rollouts in Nuwa how instances have answered. An empty report is written too, because a gate waits for every router. */
+/** Publishes response statistics in Nuwa for the rollout gates that ask. Empty reports too, because a gate waits for every router. */
 export async function reportAnswers(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
   { answers, signal, log }: { answers: RecentAnswers; signal: AbortSignal; log: Logger },

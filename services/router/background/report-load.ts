@@ -8,20 +8,20 @@ import type { Service, Services } from '../core/services.ts';
 import { writeReport } from './write-report.ts';
 
 const REPORT_EVERY_MS = 2_000;
-/** What a router that has died has said is deleted after this time. */
+/** TTL of a report, so that a dead router's report disappears. */
 const KEPT_MS = 10_000;
-/** Over a shorter time, the number of requests a second says little. */
+/** Minimum window for a meaningful request rate. */
 const RATE_MS_MIN = 1_000;
 
 export interface LoadReporter {
-  /** Says at once that a request waits for the first instance of a service. */
+  /** Reports at once that a request waits for the first instance of a service. */
   waits(service: Service): void;
-  /** Call this when other services may be scaled by their requests now. */
+  /** Call this when the set of autoscaled services may have changed. */
   changed(): void;
   stop(): Promise<void>;
 }
 
-/** Tells the master in Nuwa about the requests for services that are scaled by them. Without such services, it writes nothing. */
+/** Publishes in Nuwa, for Dayu's autoscaler, the load of services that are scaled by requests. Without such services, it writes nothing. */
 export function reportLoad(nuwa: Pick<NuwaClient, 'set' | 'create'>, { services, log }: { services: Services; log: Logger }): LoadReporter {
   const path = `${LOAD_PATH}/${newId('router')}`;
   const seen = new Map<Service, { atMs: number; requests: number; perSecond: number; underWay: number }>();

@@ -4,7 +4,7 @@ import { REQUESTS_PATH, requestsOf } from '../../dayu/requests-contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Instance } from '../core/services.ts';
 
-/** Tells the agent of an instance that has left the list that requests are under way there. `answered`: when all of them have ended. */
+/** Tells a deregistered instance's agent, through Nuwa, that requests are in flight there, until `answered` resolves. */
 export async function reportRequests(
   nuwa: Pick<NuwaClient, 'present'>,
   instance: Instance,

@@ -1,7 +1,7 @@
 import { hasCode } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 
-/** Writes a node that is deleted after `keptMs`, so that nothing stays of a router that has died. */
+/** Writes a Nuwa node with the TTL `keptMs`, so that a dead router leaves nothing behind. */
 export async function writeReport(nuwa: Pick<NuwaClient, 'set' | 'create'>, path: string, report: unknown, keptMs: number): Promise<void> {
   const value = Buffer.from(JSON.stringify(report));
   try {

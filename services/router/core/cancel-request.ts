@@ -1,12 +1,12 @@
 /** The first messages of Postgres's protocol have a length and a code, of four bytes each. */
 const HEAD_BYTES = 8;
 const CANCEL_CODE = 80_877_102;
-/** Requests for GSSAPI and TLS, in this order. After a refusal the client goes on in plain text. */
+/** Requests for GSSAPI and TLS encryption, in this order. After a refusal the client continues in plain text. */
 const ENCRYPTION_CODES = [80_877_104, 80_877_103];
-/** With a process id, and a key of 4 bytes, or since version 3.2 of the protocol up to 256. */
+/** Size of a cancel request: a process id, and a key of 4 bytes (up to 256 since protocol 3.2). */
 const CANCEL_BYTES = { min: 16, max: 268 };
 
-/** `start`: what a client has sent so far. @returns undefined if the connection is not for a cancel request */
+/** Finds a Postgres cancel request in `start`, the bytes that a client has sent so far. Undefined if the connection is not for one. */
 export function findCancelRequest(start: Uint8Array): Uint8Array | 'incomplete' | undefined {
   const view = new DataView(start.buffer, start.byteOffset, start.length);
   for (let at = 0; at <= ENCRYPTION_CODES.length * HEAD_BYTES; at += HEAD_BYTES) {

@@ -1,11 +1,12 @@
 import type { Instance, Service } from './services.ts';
 
-/** An instance that has just failed gets no request for this long while there are others. It is still registered for up to 5 s if its node died. */
+/** An instance that has just failed is avoided for this long if there are others. It stays registered for up to 5 s if its node died. */
 const AVOID_MS = 1_000;
 
 /**
- * The instance for the next request: the one with the fewest under way, and of several the one that has waited longest. `tried` have already failed with this
- * request. `isMeant`: of the version that should get it, if the requests are split. Without a healthy instance of that version, any other gets it.
+ * Load balancing: picks the instance with the fewest requests in flight, and among those the least recently used. `tried`: instances that have
+ * already failed this request. `isMeant`: accepts the version that the traffic split chose. Without a healthy instance of that version, any other is
+ * used.
  */
 export function choose(
   { instances }: Pick<Service, 'instances'>,

@@ -1,6 +1,6 @@
-/** Which headers go from one side to the other (RFC 9110, section 7.6.1). */
+/** Which headers the router forwards in each direction (RFC 9110, section 7.6.1). */
 
-/** Headers that are about one connection only. The HTTP client and server write their own. */
+/** Hop-by-hop headers. The HTTP client and server write their own. */
 const OF_CONNECTION: ReadonlySet<string> = new Set([
   'connection',
   'http2-settings',
@@ -13,12 +13,12 @@ const OF_CONNECTION: ReadonlySet<string> = new Set([
   'transfer-encoding',
   'upgrade',
 ]);
-/** The server has answered it with `100 Continue`. */
+/** The router's server has already answered this header with `100 Continue`. */
 const EXPECT = 'expect';
 const COOKIE = 'cookie';
 const FORWARDED_FOR = 'x-forwarded-for';
 /**
- * The router writes these itself, or leaves them out: HTTP/2 may split cookies, and a client could lie about where it is. gunicorn believes each of the others,
+ * Headers that the router rewrites or drops: HTTP/2 may split cookies, and a client could spoof its origin. gunicorn believes each of the others,
  * because apps trust the router.
  */
 const OWN: ReadonlySet<string> = new Set([
@@ -34,7 +34,7 @@ const OWN: ReadonlySet<string> = new Set([
   'path_info',
 ]);
 
-/** Headers of an answer that Node's HTTP/2 accepts only once. */
+/** Response headers that Node's HTTP/2 accepts only once. */
 const SINGLE: ReadonlySet<string> = new Set([
   'access-control-allow-credentials',
   'access-control-max-age',
@@ -58,21 +58,21 @@ const SINGLE: ReadonlySet<string> = new Set([
 export interface Client {
   readonly address: string;
   readonly protocol: 'http' | 'https';
-  /** The host that it asked for. */
+  /** The host name that the client requested. */
   readonly host: string;
 }
 
-/** The headers for the instance, as names and values in turns, like `raw`. */
+/** The headers for the instance, as alternating names and values like `raw`. */
 export function requestHeaders(raw: readonly string[], { address, protocol, host }: Client): string[] {
   const dropped = namedBy(valuesOf(raw, 'connection'));
   const headers = ['host', host];
   for (let i = 0; i < raw.length; i += 2) {
     const name = raw[i]!.toLowerCase();
-    // HTTP/2 has the method and the path among its headers, such as `:path`.
+    // Names with a colon are HTTP/2 pseudo-headers, such as `:path`.
     if (OF_CONNECTION.has(name) || OWN.has(name) || dropped?.has(name) || name.startsWith(':')) continue;
     headers.push(raw[i]!, raw[i + 1]!);
   }
-  // Services in HTTP/1.1 read only one line of cookies (RFC 9113, section 8.2.3).
+  // HTTP/1.1 services read only one Cookie header (RFC 9113, section 8.2.3).
   const cookies = dropped?.has(COOKIE) ? [] : valuesOf(raw, COOKIE);
   if (cookies.length > 0) headers.push(COOKIE, cookies.join('; '));
   const before = dropped?.has(FORWARDED_FOR) ? [] : valuesOf(raw, FORWARDED_FOR);
@@ -89,7 +89,7 @@ export function responseHeaders<Value>(headers: Readonly<Record<string, Value>>)
   return kept;
 }
 
-/** For a client that speaks HTTP/2. Of a header that may be there only once, the last one counts, as in browsers. */
+/** For HTTP/2 clients: keeps only the last value of each single-value header, as browsers do. */
 export function withoutRepeats(
   headers: Readonly<Record<string, string | string[] | undefined>>,
 ): Record<string, string | string[] | undefined> {
@@ -98,7 +98,7 @@ export function withoutRepeats(
   );
 }
 
-/** Headers that `Connection` names are for that connection only. */
+/** The headers that `Connection` names, which are hop-by-hop too. */
 function namedBy(connection: readonly string[]): ReadonlySet<string> | undefined {
   if (connection.every((value) => value === 'keep-alive')) return undefined;
   const names = connection.flatMap((value) => value.toLowerCase().split(',')).map((name) => name.trim());

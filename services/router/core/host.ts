@@ -1,15 +1,15 @@
-/** A role of an application. Without a role: the one that answers for the application. */
+/** The service that a request addresses. Without a role: the application's default role. */
 export interface Wanted {
   readonly application: string;
   readonly role?: string;
 }
 
-/** Without a port, and without the dot that a complete name can end with. */
+/** Normalises a Host header: lowercase, without the port and a trailing dot. */
 export const nameOf = (host: string): string => host.toLowerCase().replace(/\.?(:\d*)?$/, '');
 
 /**
- * What a host name can stand for, the most specific first: `api.shop.localhost` is the role `api` of `shop`, or else the application `api`. The domain does
- * not matter.
+ * The services that a host name can mean, the most specific first: `api.shop.localhost` is the role `api` of `shop`, or else the application `api`.
+ * The domain does not matter.
  */
 export function wantedBy(host: string): Wanted[] {
   const [first = '', second, ...domain] = nameOf(host).split('.');
@@ -17,7 +17,7 @@ export function wantedBy(host: string): Wanted[] {
   return second !== undefined && domain.length > 0 ? [{ application: second, role: first }, application] : [application];
 }
 
-/** The host and the path that a request is for. A client may send a whole URL, as to a proxy, and its host then counts (RFC 9112, section 3.2.2). */
+/** The host and path of a request. If the target is an absolute URL, as for a proxy, its host wins (RFC 9112, section 3.2.2). */
 export function targetOf(url: string, host = ''): { host: string; path: string } {
   const [, authority, rest = ''] = (!url.startsWith('/') && /^https?:\/\/([^/?#]+)([^#]*)/i.exec(url)) || [];
   if (authority === undefined) return { host, path: url };

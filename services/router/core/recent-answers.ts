@@ -1,25 +1,25 @@
-/** The last answers of each instance, also of those that have left a short time ago. A rollout compares its new instances with them. */
+/** Recent response times and errors of each instance, including deregistered ones. A rollout compares its new instances with them. */
 import type { Instance } from './services.ts';
 
-/** Enough to tell 5 % of errors from none. */
+/** Enough samples to tell an error rate of 5 % from none. */
 const ANSWERS_KEPT = 500;
-/** A wave that begins later than this after the last old instance has left has nothing to compare with. */
+/** Retention for deregistered instances. A wave that begins later than this after the last old instance left has no baseline. */
 const LEFT_KEPT_MS = 60 * 60_000;
 
 interface Recent {
   cameAtMs: number;
   leftAtMs?: number;
   count: number;
-  /** Durations, in a ring. Those of errors are negative. */
+  /** Ring buffer of durations. Errors are stored as negative values. */
   ms: number[];
 }
 
 export class RecentAnswers {
-  /** Requests that have not ended. They count with the time that they have taken so far, or an instance that never answers would look unused. */
+  /** Requests in flight. They count with their elapsed time, or an instance that never responds would look unused. */
   readonly open = new Set<{ delivery: { instance?: Instance }; startedMs: number }>();
   readonly #all = new Map<Instance, Recent>();
 
-  /** Call this after instances came or left. */
+  /** Call this after instances were added or removed. */
   follow(instances: Iterable<Instance>, nowMs: number): void {
     const present = new Set(instances);
     for (const instance of present) if (!this.#all.has(instance)) this.#all.set(instance, { cameAtMs: nowMs, count: 0, ms: [] });

@@ -2,7 +2,7 @@
 import { nameOf, type Wanted, wantedBy } from './host.ts';
 import { type Shares, Split } from './split.ts';
 
-/** What an instance has registered. */
+/** An instance's registration. */
 export interface Registered {
   readonly application: string;
   readonly role: string;
@@ -11,20 +11,20 @@ export interface Registered {
   readonly port: number;
   /** A process that was restarted is another instance, even at the same address. */
   readonly pid?: number | undefined;
-  /** It is about to end, and finishes the requests that it has. */
+  /** The instance is about to stop and drains its requests. */
   readonly isLeaving?: boolean;
   /** Whether TCP connections must go to this instance, or must not. Undefined: any instance can have them. */
   readonly isPrimary?: boolean | undefined;
 }
 
 export interface Instance extends Registered {
-  /** Requests that it has not answered completely. */
+  /** Requests in flight. */
   underWay: number;
-  /** Number of the last request that it got; grows with every request of the router. */
+  /** The router's request counter at this instance's last request, for least-recently-used selection. */
   lastRequest: number;
-  /** When it last refused or cut a connection. */
+  /** When the instance last refused or broke a connection. */
   failedAtMs: number;
-  /** Its agent has said that it is about to end. */
+  /** The agent has announced that the instance is about to stop. */
   isLeaving?: boolean;
   isPrimary?: boolean | undefined;
 }
@@ -33,13 +33,13 @@ export interface Service {
   readonly application: string;
   readonly role: string;
   readonly instances: ReadonlySet<Instance>;
-  /** Says which version gets the next request. Absent: each instance gets as many as the others. */
+  /** Chooses the version for the next request. Absent: requests are spread over all instances. */
   readonly split?: Split | undefined;
-  /** Its requests decide how many instances it has, perhaps none. */
+  /** Whether the service is autoscaled by its requests, perhaps down to zero. */
   readonly isScaled: boolean;
-  /** All requests so far. */
+  /** Total number of requests so far. */
   requests: number;
-  /** Requests without a complete answer, also those that wait for an instance. */
+  /** Requests in flight, including those that wait for an instance. */
   open: number;
 }
 
@@ -49,49 +49,49 @@ interface OpenService extends Service {
   isScaled: boolean;
 }
 
-/** The role that answers for an application with several. */
+/** The default role of an application with several. */
 const MAIN_ROLE = 'web';
 
 export class Services {
   /** By application and role. A service is kept when its last instance leaves: it may be about to return. */
   readonly #services = new Map<string, Map<string, OpenService>>();
   readonly #shares = new Map<string, Shares>();
-  /** Applications by their own host names. */
+  /** Applications by custom host name. */
   readonly #domains = new Map<string, string>();
-  /** By application: ports of the routers, by role. */
+  /** Router TCP ports by application and role. */
   readonly #ports = new Map<string, Readonly<Record<string, number>>>();
   readonly #byPath = new Map<string, Instance>();
 
-  /** Notes a service that has no instance yet. */
+  /** Adds a service that has no instance yet. */
   add(application: string, role: string): void {
     this.#serviceOf(application, role);
   }
 
-  /** Splits the requests of an application between its versions; undefined: no longer. */
+  /** Splits the requests of an application between its versions; undefined ends the split. */
   setShares(application: string, shares: Shares | undefined): void {
     if (shares) this.#shares.set(application, shares);
     else this.#shares.delete(application);
     for (const service of this.#services.get(application)?.values() ?? []) service.split = shares && new Split(shares);
   }
 
-  /** Notes which roles of an application are scaled by their requests. They may have no instance yet. */
+  /** Sets which roles of an application are scaled by their requests. They may have no instance yet. */
   setScaled(application: string, roles: readonly string[]): void {
     for (const role of roles) this.add(application, role);
     for (const service of this.#services.get(application)?.values() ?? []) service.isScaled = roles.includes(service.role);
   }
 
-  /** Host names that stand for an application, whatever they would mean otherwise. */
+  /** Sets an application's custom host names, which take precedence over the usual meaning of a name. */
   setDomains(application: string, domains: readonly string[]): void {
     for (const [domain, owner] of this.#domains) if (owner === application) this.#domains.delete(domain);
     for (const domain of domains) this.#domains.set(domain, application);
   }
 
-  /** Ports of the routers that lead to roles of an application. */
+  /** Sets the router TCP ports of an application, by role. */
   setPorts(application: string, ports: Readonly<Record<string, number>>): void {
     this.#ports.set(application, ports);
   }
 
-  /** The service that each of these ports leads to. */
+  /** The service behind each router TCP port. */
   byPort(): Map<number, Service> {
     return new Map(
       [...this.#ports].flatMap(([application, ports]) =>
@@ -104,7 +104,7 @@ export class Services {
     return [...this.#services.values()].flatMap((roles) => [...roles.values()].filter(({ isScaled }) => isScaled));
   }
 
-  /** Forgets what was said about the requests of all applications. */
+  /** Clears the routing settings of all applications. */
   clearRoutes(): void {
     for (const application of [...this.#shares.keys()]) this.setShares(application, undefined);
     for (const { application } of this.scaled()) this.setScaled(application, []);
@@ -112,7 +112,7 @@ export class Services {
     this.#ports.clear();
   }
 
-  /** Notes what is registered at a path; undefined: nothing. @returns whether an instance came, left, or is the primary in place of another. */
+  /** Sets the registration at a Nuwa path; undefined removes it. @returns whether an instance was added or removed, or the primary changed */
   set(path: string, found: Registered | undefined): boolean {
     const before = this.#byPath.get(path);
     const registered = found?.isLeaving ? undefined : found;
@@ -121,7 +121,7 @@ export class Services {
       if (before.isPrimary === registered.isPrimary) return false;
       before.isPrimary = registered.isPrimary;
       const { instances } = this.#serviceOf(before.application, before.role);
-      // The last one in the list is the one that has become the primary last.
+      // Move it to the end, so that the latest claim to be primary is last.
       instances.delete(before);
       instances.add(before);
       return true;

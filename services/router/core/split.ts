@@ -2,8 +2,8 @@
 export type Shares = Readonly<Record<string, number>>;
 
 /**
- * Says which version gets the next request, so that each gets its share of any row of requests and not only in the long run. Each turn adds to every version's
- * credit what it should get, and the version with the most credit pays for the request.
+ * Smooth weighted round-robin over versions, so that each gets its share of any run of requests and not only in the long run. Each request adds every
+ * version's share to its credit; the version with the most credit gets the request and pays for it.
  */
 export class Split {
   readonly #turns: { version: string | undefined; share: number; credit: number }[];
@@ -15,7 +15,7 @@ export class Split {
     this.#turns = [...Object.entries(shares), [undefined, rest] as const].map(([version, share]) => ({ version, share, credit: 0 }));
   }
 
-  /** @returns whether an instance of a version may get the next request */
+  /** @returns a predicate for the versions that may get the next request */
   next(): (version: string) => boolean {
     let best = this.#turns[0]!;
     for (const turn of this.#turns) {

@@ -1,4 +1,4 @@
-/** The fronts of tables are a service without a name: a request is for them if it is in DynamoDB's protocol, and its host names no service. */
+/** The OTS (table service) frontends form a nameless service. It gets DynamoDB-protocol requests whose host names no other service. */
 import type { Wanted } from './host.ts';
 import type { Registered } from './services.ts';
 
@@ -11,8 +11,8 @@ export const isForTables = (target: unknown): boolean => typeof target === 'stri
 export const isLoopback = (host: string): boolean => /^(127\.|localhost$|::1$)/.test(host);
 
 /**
- * The front in a process, from the attributes with which that process has registered its metrics. Fronts without a fixed port announce no address. Those with a
- * certificate of their own are left out, because the router speaks plain HTTP to instances. So are those that only another machine can reach.
+ * The OTS frontend of a process, from the attributes of its metrics registration. Undefined for a frontend without a fixed port (it announces no
+ * address), with its own certificate (the router speaks plain HTTP to instances), or on another host's loopback.
  */
 export function frontIn(attributes: Readonly<Record<string, unknown>>, pid: number | undefined, ownHost: string): Registered | undefined {
   const [, host, port] = /^tcp:\/\/(.+):(\d+)$/.exec(String(attributes[`at.${TABLE_FRONTS.role}`])) ?? [];

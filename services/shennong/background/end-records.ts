@@ -6,9 +6,9 @@ import { rulesSchema, withoutAlert } from '../core/ended-alerts.ts';
 import type { AnomalyStore } from '../store.ts';
 
 const LOOK_MS = 10_000;
-/** A Shennong that stops waits for this. */
+/** Short, because a stopping Shennong waits for the request. */
 const ANSWER_MS = 3_000;
-/** A Prometheus that has just started has no data for some seconds. */
+/** How long an alert must be absent. A Prometheus that has just started has no data for a few seconds. */
 const GONE_MS = 30_000;
 
 export interface EndOptions {
@@ -21,7 +21,7 @@ export interface EndOptions {
 
 const keyOf = ({ fingerprint, startsAtMs }: Anomaly): string => `${fingerprint} ${startsAtMs}`;
 
-/** Ends the records of alerts that Prometheus no longer has. An Alertmanager that was restarted has forgotten them, and never reports their end. */
+/** Resolves the records of alerts that Prometheus no longer has. A restarted Alertmanager forgets alerts and never reports their end. */
 export function endRecords({ prometheus, store, clock, log, signal }: EndOptions): Promise<void> {
   let goneSinceMs = new Map<string, number>();
   const round = async (): Promise<void> => {

@@ -1,6 +1,6 @@
 /**
- * Sends the messages about jobs. A message stays locked while it is sent, so no other process sends it too. If this process dies after the receiver has taken it,
- * it is sent once more with the same id.
+ * Sends job notifications from the outbox table, at least once. A message's row stays locked while it is sent, so no other process sends it too. If
+ * this process dies after the receiver has accepted it, it is sent again with the same id.
  */
 import { sql } from 'drizzle-orm';
 import type { Clock } from '../../base/clock.ts';
@@ -15,7 +15,7 @@ import { sendMessage } from '../send-message.ts';
 const LOOK_MS = 5_000;
 /** The wait after a failure doubles from 5 s up to this. */
 const RETRY_SECONDS_MAX = 600;
-/** A mail server can be down for a weekend. */
+/** Undelivered messages are dropped after this time. A mail server can be down for a weekend. */
 const KEPT_DAYS = 7;
 
 export function sendMessages({ db, log, ...timing }: { db: Database; log: Logger; clock: Clock; signal: AbortSignal }): Loop {
@@ -26,7 +26,7 @@ export function sendMessages({ db, log, ...timing }: { db: Database; log: Logger
   return startLoop({ name: 'messages.send', intervalMs: LOOK_MS, firstMs: 0, isPassing: isDatabaseAway, log, ...timing, round });
 }
 
-/** @returns whether one was due */
+/** @returns whether a message was due */
 function sendNext(db: Database, log: Logger): Promise<boolean> {
   return db.transaction(async (tx) => {
     const [next] = await rows<{ id: string; target: string; message: JobMessage; team: Team }>(

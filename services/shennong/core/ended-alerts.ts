@@ -1,19 +1,19 @@
-/** Which firing records have no alert in Prometheus any more. */
+/** Finds the firing anomaly records whose alert Prometheus no longer has. */
 import { z } from 'zod';
 import type { Anomaly } from '../contract.ts';
 
 const ruleSchema = z.object({
   name: z.string(),
-  /** `unknown` until it was evaluated. */
+  /** `unknown` until the rule has been evaluated. */
   health: z.string(),
-  /** Pending ones too: after a restart of Prometheus, an alert that goes on is pending at first. */
+  /** Includes pending alerts: after a restart of Prometheus, an ongoing alert is pending at first. */
   alerts: z.array(z.object({ labels: z.record(z.string(), z.string()) })).nullish(),
 });
 
 /** The answer of `GET /api/v1/rules?type=alert`. */
 export const rulesSchema = z.object({ data: z.object({ groups: z.array(z.object({ rules: z.array(ruleSchema) })) }) });
 
-/** A record without a rule of its name comes from another sender, and stays. A record may have more labels: Prometheus adds its external ones. */
+/** A record without a rule of its name comes from another sender, and is kept. A record may have extra labels: Prometheus's external ones. */
 export function withoutAlert<Record extends Pick<Anomaly, 'alert' | 'labels'>>(
   firing: readonly Record[],
   { data }: z.output<typeof rulesSchema>,

@@ -1,7 +1,7 @@
-/** What a team is told of a job that has failed or is late. */
+/** The notification that a team gets about a job that has failed or is late. */
 import type { JobRecord, Team } from '../jobs-contract.ts';
 
-/** A webhook gets all of it as JSON. */
+/** A webhook gets the whole object as JSON. */
 export interface JobMessage {
   subject: string;
   text: string;
@@ -34,14 +34,14 @@ export const testMessage = (group: string): JobMessage => ({
   text: `You are told here of jobs of the quota group ${group} that fail or are late.`,
 });
 
-/** In a code block, so that a program's output can neither mention people nor make links. */
+/** The text goes into a code block, so that a program's output can neither mention people nor make links. */
 export function slackText({ subject, text, job }: JobMessage): string {
   const plain = (words: string): string =>
     words.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('`', "'");
   return [plain(subject), `\`\`\`${plain(text)}\`\`\``, ...(job?.link ? [`<${job.link}|Open in the Web UI>`] : [])].join('\n');
 }
 
-/** The login and the path of a webhook are its secrets. */
+/** Redacts a target for display: the credentials and the path of a webhook URL are secret. */
 export function shownTarget(target: string): string {
   if (target.startsWith('mailto:')) return target;
   const prefix = target.startsWith('slack:') ? 'slack:' : '';
@@ -49,7 +49,7 @@ export function shownTarget(target: string): string {
   return `${prefix}${URL.canParse(address) ? `${new URL(address).origin}/` : ''}…`;
 }
 
-/** The groups whose team can be told of a job, the nearest first. */
+/** The quota groups whose team may be notified of a job: its own, its ancestors, then `default`. */
 export function groupsAbove(group: string): string[] {
   const parts = group.split('/');
   return [...parts.map((_, i) => parts.slice(0, parts.length - i).join('/')), 'default'];

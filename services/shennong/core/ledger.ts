@@ -1,10 +1,10 @@
 /**
  * Decides whether a job has succeeded for a span: a month, a day, an hour or a minute. The ledger has its runs by group, parameters and period.
  *
- *  1. Each period that its schedule has within the span needs a run.
- *  2. Of the runs of a period, the one that ended last counts, however it was started.
- *  3. While a run is under way or queued in a backfill, its output is about to change, so nothing counts.
- *  4. This holds for each set of parameters with which it has run in the span, and for those of its schedule.
+ * 1. Each period of the job's schedule within the span needs a run.
+ * 2. Among the runs of a period, the one that ended last counts, however it was started.
+ * 3. While a run is running or queued in a backfill, its output is about to change, so nothing counts.
+ * 4. This must hold for each set of parameters that the job has run with in the span, and for those of its schedule.
  */
 import { parseCron } from '../../base/cron.ts';
 import { dateOf, Timetable } from '../../base/timetable.ts';
@@ -13,17 +13,17 @@ import type { LedgerRun } from '../jobs-contract.ts';
 type Parameters = Readonly<Record<string, string>>;
 
 export interface Question {
-  /** The beginning of a date. */
+  /** A date prefix, such as `2026-03` or `2026-03-14`. */
   span: string;
-  /** Runs with other values of these do not count. */
+  /** Runs with other values for these parameters do not count. */
   parameters: Parameters;
-  /** The job's schedule today, for runs that have recorded none. */
+  /** The job's current schedule, for runs that have recorded none. */
   schedule?: string | undefined;
-  /** The parameters of that schedule. Their runs are needed also if only other values have run. */
+  /** The parameters of that schedule. Runs with them are required even if only other values have run. */
   scheduled?: Parameters | undefined;
 }
 
-/** Either a run that has succeeded, or what is in the way. */
+/** Either a successful run, or the reason why the span has not succeeded. */
 export type Answer = { run: Pick<LedgerRun, 'workflowId' | 'runId'> } | { why?: string };
 
 const MONTH = 'yyyy-MM'.length;
@@ -70,7 +70,10 @@ interface Periods {
   isScheduled: boolean;
 }
 
-/** Without a scheduled time in it, the span is one period. But a job without a schedule that has run for several days of a month is taken for a daily one. */
+/**
+ * Divides a span into periods. A span without a scheduled time is one period, but an unscheduled job that has run for several days of a month is
+ * treated as daily.
+ */
 function periodsOf(span: string, ended: readonly LedgerRun[], schedule: string | undefined): Periods {
   if (schedule !== undefined) {
     const cron = parseCron(schedule);

@@ -1,22 +1,22 @@
 /**
- * What mends a trouble, and whether that is safe without a person. It is safe if it loses no data, and if the cluster keeps enough to work with. A fault that is
- * everywhere must not make the cluster take itself apart, one node after the other.
+ * Plans the automatic remedy for an alert, and decides whether it is safe without approval: it must lose no data and leave the cluster enough
+ * capacity. A cluster-wide fault must not make the cluster drain itself, one node after the other.
  */
 import type { RemedyPlan, Trouble } from '../remedy-contract.ts';
 
 export interface RemedyFacts {
-  /** Nodes that are up. `problem`: why it gets no new work. */
+  /** Nodes that are up. `problem`: why the node gets no new work. */
   nodes: readonly { id: string; problem?: string | undefined }[];
-  /** Disks of the trouble's node. */
+  /** Disks of the affected node. */
   disks: readonly { path: string; state: string; freeBytes: number; totalBytes: number }[];
-  /** Whether a launcher runs the trouble's process, and would start it again. */
+  /** Whether a launcher supervises the affected process, and would restart it. */
   isSupervised: boolean;
   /** The troubles whose alerts fire now. */
   firing: readonly Trouble[];
 }
 
 const WORKING_SHARE_MIN = 2 / 3;
-/** The other disks must still be this empty afterwards. */
+/** Minimum free share of the other disks after they have taken the chunks. */
 const FREE_SHARE_MIN = 0.2;
 
 export function planRemedy(trouble: Trouble, facts: RemedyFacts): RemedyPlan {

@@ -5,6 +5,6 @@ import { type Trouble, troubleSchema } from '../remedy-contract.ts';
 export const troubleOf = ({ alert, labels }: Pick<Anomaly, 'alert' | 'labels'>): Trouble | undefined =>
   troubleSchema.safeParse({ ...labels, alert }).data;
 
-/** The same for each worker that sees this firing. */
+/** Workflow id of the remedy. Deterministic, so that all workers that see this firing start the same workflow. */
 export const remedyId = ({ alert, fingerprint, startsAtMs }: Anomaly): string =>
   `remedy-${alert}-${fingerprint.slice(0, 8)}-${Math.floor(startsAtMs / 1_000)}`;

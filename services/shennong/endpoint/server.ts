@@ -23,7 +23,7 @@ export interface MetricsEndpointOptions {
   client?: () => Promise<NuwaClient>;
   /** The roles of this process, separated by `+`. */
   role: string;
-  /** More facts for its registration. @default none */
+  /** Further attributes of the registration. @default none */
   attributes?: Readonly<Record<string, string>>;
   /** Identity for the registration in Nuwa. @default none */
   identity?: Identity;
@@ -76,7 +76,7 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
 
   const register = async (address: string): Promise<void> => {
     const { cluster, role, node, identity } = options;
-    // Create a client if none is given, because the roles' clients belong to them. It waits by itself until Nuwa is reachable.
+    // Create a client if none is given, because the roles own theirs. The client waits until Nuwa is reachable.
     nuwa ??=
       (await options.client?.()) ??
       (own = await connectNuwa({ addresses: options.nuwa, cluster, creator: `metrics of ${role}`, identity, log }));
