@@ -157,12 +157,12 @@ export class GuardedCaller implements Caller {
 
   #verdict(operation: string, resource: string): Verdict {
     if (this.#last !== undefined && this.#last.operation === operation && this.#lastResource === resource) return this.#last;
-    this.#last = this.#look(operation, resource);
+    this.#last = this.#lookUp(operation, resource);
     this.#lastResource = resource;
     return this.#last;
   }
 
-  #look(operation: string, resource: string): Verdict {
+  #lookUp(operation: string, resource: string): Verdict {
     let known = this.#young.get(resource);
     for (let verdict = known; verdict; verdict = verdict.next) if (verdict.operation === operation) return verdict;
     if (known === undefined) {

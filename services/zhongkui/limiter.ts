@@ -90,13 +90,13 @@ export class Limiter {
   #bucketOf(name: string, callsPerSecond: number, nowMs: number): CallBucket {
     const found = this.#buckets.get(name);
     if (found) return found;
-    if (this.#buckets.size >= BUCKETS_MAX) this.#makeRoom(nowMs);
+    if (this.#buckets.size >= BUCKETS_MAX) this.#evict(nowMs);
     const bucket = new CallBucket(callsPerSecond, nowMs);
     this.#buckets.set(name, bucket);
     return bucket;
   }
 
-  #makeRoom(nowMs: number): void {
+  #evict(nowMs: number): void {
     for (const [name, bucket] of this.#buckets) if (bucket.isFull(nowMs)) this.#buckets.delete(name);
     // If all buckets are in use within the same second, drop the oldest ones. They start again with a full second's worth of calls.
     for (const name of this.#buckets.keys()) {

@@ -58,7 +58,7 @@ export function reportToken(
   return tellWhenAsked(metrics().tokenSeconds, () => [{ value: (identity.grant.expiresAtMs - clock.nowMs()) / 1000 }]);
 }
 
-/** Reports the remaining lifetime of the machine's certificate. @returns a function that stops reporting. */
+/** Reports the remaining lifetime of the host's certificate. @returns a function that stops reporting. */
 export function reportCertificate(
   keeper: { readonly current: { readonly notAfterMs: number } },
   clock: Pick<Clock, 'nowMs'> = systemClock,

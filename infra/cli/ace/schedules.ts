@@ -20,10 +20,7 @@ export interface AppSchedule {
   differs?: true;
 }
 
-/**
- * The schedule's memo, because listing schedules does not return workflow arguments. `isRead` means that Feitian parsed the expression and gave
- * Temporal calendars.
- */
+/** Kept in the memo, because a schedule listing lacks the workflow's arguments. `isRead`: Temporal got calendars, not the cron text. */
 type Memo = Pick<AppSchedule, 'app' | 'cron' | 'command'> & { isRead?: true };
 
 /** A missed run (for example during downtime) starts at most this late. A later run would surprise users. */

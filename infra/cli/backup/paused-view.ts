@@ -1,7 +1,4 @@
-/**
- * Describes what a restore has paused, with the commands that resume it. These include `--dir`, because they could otherwise find the original
- * cluster.
- */
+/** Lists what a restore has paused, with commands to resume it. These have `--dir`, or they might find the original cluster. */
 import { resolve } from 'node:path';
 import { BACKUP_WORKFLOW } from '../../../services/backup/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';

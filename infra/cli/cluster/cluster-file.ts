@@ -89,10 +89,7 @@ async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInf
 
 const addressesOf = (processes: readonly RegisteredProcess[], role: string) => processes.flatMap(({ addresses }) => addresses[role] ?? []);
 
-/**
- * Finds a router that can balance over all OTS frontends, if there are several. A router speaks only plain HTTP to them, and cannot reach the
- * loopback address of another host.
- */
+/** With several OTS frontends, finds a router that reaches all: it needs plain HTTP, and cannot reach another host's loopback. */
 export function routerForTables(processes: readonly RegisteredProcess[]): RegisteredProcess['addresses'][string] | undefined {
   const fronts = processes.flatMap(({ host, addresses: { ots } }) => (ots ? [{ host, ...ots }] : []));
   if (fronts.length < 2) return undefined;

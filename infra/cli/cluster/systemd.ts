@@ -61,10 +61,7 @@ export async function printOrInstall({ name, files }: Unit, { install, json }: S
   print(`wrote ${paths.join(' and ')}. To start it now and after each boot:\n  systemctl daemon-reload && systemctl enable --now ${name}`);
 }
 
-/**
- * Checks that the unit's user exists and owns its paths. Only warns, because these may be created later. Missing directories are created when the
- * unit starts.
- */
+/** Checks the unit's user and paths. Only warns, because they may be created later. The unit creates missing directories itself. */
 export function warnOfOwners(user: string, directories: readonly string[], files: readonly string[]): void {
   const { status, stdout } = spawnSync('id', ['-u', '--', user], { encoding: 'utf8' });
   if (status !== 0) say(`feitian: the unit will not start yet: this host has no user ${user}`);

@@ -98,10 +98,7 @@ function instanceTable(instances: readonly Instance[], nowMs: number): string {
   );
 }
 
-/**
- * Runs a command in the environment of the first chosen instance, connected to this process's stdin, stdout and stderr. @returns the command's exit
- * code
- */
+/** Runs a command in the first chosen instance's environment, connected to this process's stdio. @returns its exit code */
 async function execBeside(member: Membership, choice: LogChoice, command: string[], signal: AbortSignal): Promise<number> {
   const { cluster, kuafu } = member;
   const [instance] = await chosenInstances(member, choice);

@@ -64,7 +64,7 @@ function releaseTable(releases: Application['releases']): string {
   );
 }
 
-/** What each node should run, and what it does run. */
+/** The table of desired and actual instances on each node. */
 function nodeTable({ placements, instances }: ApplicationStatus): string {
   const nodes = [...new Set([...placements.map(({ node }) => node), ...instances.map(({ node }) => node)])];
   if (nodes.length === 0) return 'it runs on no node';

@@ -5,10 +5,7 @@ import { commandIdentity } from '../../connect/identity.ts';
 import { type Fields, userOfKey } from './job-values.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 
-/**
- * Throws unless this command's key belongs to the job's user or may use its quota group. This only prevents mistakes: Temporal itself does not check
- * keys.
- */
+/** Throws unless the key is the job's user or may use its quota group. Only prevents mistakes: Temporal itself checks no keys. */
 export async function assertMaySteer(cluster: ClusterInfo, what: string, { quotaGroup = 'default', user }: Fields): Promise<void> {
   const identity = await commandIdentity(cluster);
   if (!identity || userOfKey(identity.name) === user) return;

@@ -10,7 +10,7 @@ export interface VerbOptions {
   json?: boolean;
 }
 
-/** A command whose action is a plain function that returns data (infra/terminal/answer.ts). */
+/** A command whose handler is a plain function that returns data (infra/terminal/answer.ts). */
 export class Verb extends Command {
   answer<F extends Run>(run: F, ...show: Show<ReturnType<F>, Parameters<F>>): this {
     return this.action(answer(run, ...show));

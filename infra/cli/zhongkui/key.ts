@@ -45,10 +45,7 @@ import { registerSql } from './key-sql.ts';
 const DAY_MS = 86_400_000;
 const OVERLAP_MS = 3_600_000;
 
-/**
- * `feitian key …`: manages keys and their rights. Keys are files in `<dir>/keys`. Only `revoke`, and `rotate` when it revokes the old key, contact
- * the cluster.
- */
+/** `feitian key …`: manages the key files in `<dir>/keys`. Only revocations (by `revoke` or `rotate`) contact the cluster. */
 export function register(program: Command): void {
   const key = program.command('key').description('keys of users and services, and their rights');
   registerJoin(key);

@@ -15,10 +15,7 @@ export interface Asked {
   readonly believed: readonly string[];
 }
 
-/**
- * Validates the CA's response. The network is not trusted, so a previously trusted root must have signed it for exactly this request. Errors:
- * CertificateRefused.
- */
+/** Accepts the CA's response only if an already trusted root signed it for exactly this request. Errors: CertificateRefused. */
 export function readAnswer(answer: CertificateAnswer, asked: Asked, nowMs: number): MachineCertificate {
   const { cluster, machine, csr, keyPem, believed } = asked;
   let received: MachineCertificate | undefined;

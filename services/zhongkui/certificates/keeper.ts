@@ -68,7 +68,7 @@ class Keeper implements CertificateKeeper {
   #jitter: number;
   #failedAtMs: number | undefined;
   #watcher: FSWatcher | undefined;
-  #looking: Promise<void> | undefined;
+  #reloading: Promise<void> | undefined;
   #ended: Promise<void> = Promise.resolve();
   /** Ends the pause of the renewal loop. */
   #wake = new AbortController();
@@ -88,7 +88,7 @@ class Keeper implements CertificateKeeper {
     const { certificateFile } = this.#files;
     try {
       this.#watcher = watch(dirname(certificateFile), { persistent: false }, (_, name) => {
-        if (name === null || name === basename(certificateFile)) void this.#look();
+        if (name === null || name === basename(certificateFile)) void this.#reload();
       });
       this.#watcher.on('error', () => this.#watcher?.close());
     } catch (error) {
@@ -127,7 +127,7 @@ class Keeper implements CertificateKeeper {
     if (!this.#ask) throw new Error('this keeper was not told how to renew');
     // This module is slow to load and needed only once a day.
     const { renewMachine } = await import('./join-machine.ts');
-    this.#take(await renewMachine(this.#files, this.#current, this.#ask, () => this.#clock.nowMs()));
+    this.#switchTo(await renewMachine(this.#files, this.#current, this.#ask, () => this.#clock.nowMs()));
   }
 
   async close(): Promise<void> {
@@ -135,7 +135,7 @@ class Keeper implements CertificateKeeper {
     this.#wake.abort();
     this.#watcher?.close();
     await this.#ended;
-    await this.#looking;
+    await this.#reloading;
   }
 
   async #keep(): Promise<void> {
@@ -144,12 +144,12 @@ class Keeper implements CertificateKeeper {
       const { urgency, waitMs } = renewalPlan(this.#current, nowMs, this.#failedAtMs, this.#jitter);
       if (waitMs > 0 || !this.#ask) {
         await this.#pause(this.#ask ? Math.min(waitMs, LOOK_MS) : LOOK_MS);
-        await this.#look();
+        await this.#reload();
         continue;
       }
       const { serial, machine, notAfterMs } = this.#current;
       try {
-        await this.#look(); // another process on this host may have renewed it
+        await this.#reload(); // another process on this host may have renewed it
         if (this.#current.serial === serial) await this.renewNow();
       } catch (error) {
         this.#failedAtMs = nowMs;
@@ -167,23 +167,23 @@ class Keeper implements CertificateKeeper {
   }
 
   /** Loads the certificate again if another process has replaced it. */
-  #look(): Promise<void> {
-    this.#looking ??= this.#read().finally(() => {
-      this.#looking = undefined;
+  #reload(): Promise<void> {
+    this.#reloading ??= this.#read().finally(() => {
+      this.#reloading = undefined;
     });
-    return this.#looking;
+    return this.#reloading;
   }
 
   async #read(): Promise<void> {
     try {
       const found = await loadMachine(this.#files);
-      if (!this.#closing.signal.aborted && found.serial !== this.#current.serial) this.#take(found);
+      if (!this.#closing.signal.aborted && found.serial !== this.#current.serial) this.#switchTo(found);
     } catch (error) {
       this.#log.error({ reason: messageOf(error) }, 'certificate.unreadable');
     }
   }
 
-  #take(found: MachineCertificate): void {
+  #switchTo(found: MachineCertificate): void {
     if (found.serial === this.#current.serial) return;
     this.#context = createSecureContext(contextOf(found));
     this.#current = found;

@@ -28,16 +28,13 @@ export function isLoopback(address: string): boolean {
   return address === '::1' || /^127\.\d+\.\d+\.\d+$/.test(address);
 }
 
-/**
- * Why no host can have this address, if so: it is unspecified or multicast, or an IPv4 address in IPv6 notation, which would give one address two
- * names.
- */
+/** Rejects unspecified and multicast addresses, and IPv4 addresses in IPv6 notation, which would give one address two names. */
 export function addressProblem(address: string): string | undefined {
   if (address === '0.0.0.0' || address === '::') return 'is not the address of a host';
   if (address === '255.255.255.255' || /^ff/i.test(address)) return 'is a broadcast or multicast address';
   const first = /^(\d+)\./.exec(address)?.[1];
   if (first !== undefined && Number(first) >= 224) return 'is a multicast address';
-  // Of the addresses that start with zeros, only loopback is allowed. The others are IPv4 addresses in IPv6 notation.
+  // Apart from loopback, addresses that start with zeros are IPv4 addresses in IPv6 notation.
   if (/^(::|0:)/.test(address) && address !== '::1') return 'is an IPv4 address in IPv6 notation';
   return undefined;
 }

@@ -38,10 +38,7 @@ export function checkPlan({ files }: Plan): void {
   }
 }
 
-/**
- * An error of a single file. The other files are still copied, and the error is reported at the end. Any other error (no space, no server) stops
- * the copy.
- */
+/** Fails one file and is reported at the end, while the others are still copied. Any other error (no space, no server) stops the copy. */
 export class FileTrouble extends Error {}
 
 const OF_ONE_FILE: ReadonlySet<unknown> = new Set([
