@@ -20,12 +20,12 @@ export async function* readEntries(
 ): AsyncGenerator<Entry> {
   const steps = await stepsBack(files, dir, segments);
   let step = 0;
-  let place = 0;
+  let position = 0;
   let last = afterIndex;
   for await (const { entry, where } of writtenEntries(files, dir, segments)) {
     if (last === throughIndex) return;
-    while (step < steps.length && steps[step]!.place <= place) step++;
-    place++;
+    while (step < steps.length && steps[step]!.position <= position) step++;
+    position++;
     const voided = step < steps.length && steps[step]!.indexMin <= entry.index;
     if (voided || entry.index <= afterIndex) continue;
     if (entry.index !== last + 1) throw where.damage(`entry ${entry.index} follows ${last}`);
@@ -35,14 +35,14 @@ export async function* readEntries(
 }
 
 /** The positions at which the index went back, each with the lowest index written from there on. Earlier entries from that index on are invalid. */
-async function stepsBack(files: FileSystem, dir: string, segments: readonly number[]): Promise<{ place: number; indexMin: number }[]> {
-  const steps: { place: number; indexMin: number }[] = [];
-  let place = 0;
+async function stepsBack(files: FileSystem, dir: string, segments: readonly number[]): Promise<{ position: number; indexMin: number }[]> {
+  const steps: { position: number; indexMin: number }[] = [];
+  let position = 0;
   let last = 0;
   for await (const { entry } of writtenEntries(files, dir, segments)) {
-    if (entry.index <= last) steps.push({ place, indexMin: entry.index });
+    if (entry.index <= last) steps.push({ position, indexMin: entry.index });
     last = entry.index;
-    place++;
+    position++;
   }
   for (let i = steps.length - 2; i >= 0; i--) steps[i]!.indexMin = Math.min(steps[i]!.indexMin, steps[i + 1]!.indexMin);
   return steps;
