@@ -34,7 +34,7 @@ export class BufferPool {
     return buffer;
   }
 
-  /** Returns a buffer. Nobody may use the buffer or a view of it afterwards. Ignores buffers from elsewhere, and repeated calls. */
+  /** Returns a buffer to the pool; it must not be used afterwards, nor a view of it. Ignores foreign buffers and repeated calls. */
   give(buffer: Uint8Array): void {
     if (!this.#out.delete(buffer)) return;
     const whole = Buffer.from(buffer.buffer);

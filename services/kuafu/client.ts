@@ -115,7 +115,7 @@ class Client implements KuafuClient {
   readonly #instances: Instances;
   readonly #unread: Unread;
   readonly #closing = new AbortController();
-  /** Ends all waits that `#within` has started. */
+  /** Ends all waits that `#awaitUntil` has started. */
   readonly #waits = new Set<(why: KuafuError) => void>();
   #closed = false;
 

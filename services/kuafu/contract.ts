@@ -176,7 +176,7 @@ export interface ServiceOptions {
   pick?: PickRule;
   /** Default for all calls of this client. */
   tryTimeoutMs?: number;
-  /** Error codes of the service that concern only the answering instance. On these, idempotent methods try the other instances before they fail. */
+  /** Error codes that concern only the answering instance. On these, idempotent methods try the other instances before they fail. */
   elsewhere?: readonly string[];
 }
 

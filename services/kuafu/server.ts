@@ -45,7 +45,7 @@ export function unavailableWhile(isAway: (error: unknown) => boolean, what: stri
 export interface ServerLimits {
   /** Concurrent calls per connection, so that one peer cannot use the whole server. @default 2_048 */
   callsPerConnectionMax?: number;
-  /** @default 8_192 */
+  /** Concurrent calls on all connections. @default 8_192 */
   callsMax?: number;
   /** Total size of the requests of running calls. @default 512 MiB */
   requestBytesMax?: number;

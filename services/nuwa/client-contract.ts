@@ -12,7 +12,7 @@ export interface CreateOptions {
   sequential?: boolean;
   /** Create missing parents, with empty values. @default false */
   parents?: boolean;
-  /** What ZooKeeper clients may do with the node. @default everything */
+  /** Permissions of ZooKeeper clients on the node. @default everything */
   acl?: Acl;
 }
 

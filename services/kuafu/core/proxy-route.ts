@@ -5,7 +5,7 @@ import { parseAddress } from './address.ts';
  * resolved. Otherwise a name that resolves differently on two hosts could be checked on one and used on the other.
  */
 export interface RemoteProxy {
-  /** The name under which the proxy's host is registered. */
+  /** The id of the node on which the proxy runs. */
   machine: string;
   /** The address at which the proxy accepts other proxies. */
   address: string;
@@ -15,7 +15,7 @@ export interface RemoteProxy {
 
 export type Route =
   /** A dedicated connection for this channel, to a process on this host or on a host without a proxy. */
-  { kind: 'direct'; host: string; port: number } | { kind: 'proxy'; machine: string; address: string; host: string; port: number };
+  { kind: 'direct'; host: string; port: number } | { kind: 'proxy'; node: string; address: string; host: string; port: number };
 
 export interface Place {
   scheme: 'tcp' | 'tls';
@@ -44,7 +44,7 @@ export function byHost(proxies: Iterable<RemoteProxy>): ReadonlyMap<string, Remo
 
 export function routeOf({ host, port }: Place, own: ReadonlySet<string>, others: ReadonlyMap<string, RemoteProxy>): Route {
   const proxy = own.has(host) ? undefined : others.get(host);
-  return proxy ? { kind: 'proxy', machine: proxy.machine, address: proxy.address, host, port } : { kind: 'direct', host, port };
+  return proxy ? { kind: 'proxy', node: proxy.machine, address: proxy.address, host, port } : { kind: 'direct', host, port };
 }
 
 /** An inclusive range of ports. */

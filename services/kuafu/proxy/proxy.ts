@@ -43,7 +43,7 @@ export interface Proxy {
 
 /** Each channel uses one stream, and ten thousand processes may call the same remote host. */
 const CHANNELS_MAX = 65_536;
-/** As long as a server's own grace period, because closing a channel fails its calls. */
+/** Equal to a server's own grace period, because closing a channel fails its calls. */
 const GRACE_MS = 5_000;
 /** Loopback addresses always mean this host. */
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];

@@ -50,7 +50,7 @@ export class Reaching {
       } catch (error) {
         if (signal.aborted || isFinal(error)) throw error;
         this.#avoidedUntilMs.set(route.address, this.#clock.monotonicMs() + AVOID_MS);
-        log.warn({ machine: route.machine, proxy: route.address, reason: messageOf(error) }, 'proxy.gone_around');
+        log.warn({ machine: route.node, proxy: route.address, reason: messageOf(error) }, 'proxy.gone_around');
       }
     }
     return connectDirectly(place, signal);

@@ -5,10 +5,7 @@ import { encodeBody } from '../codec.ts';
 import { KuafuError } from '../contract.ts';
 import { errorToBody } from '../core/messages.ts';
 
-/**
- * Logs an untyped error, whose details are hidden from the caller, and returns the id of the log entry ('' for a typed error). `cause`: the original
- * error.
- */
+/** Logs an untyped error, whose details the caller must not see. Returns the id of the log entry, or '' for a typed error. */
 export function logUntold(log: Logger, told: unknown, cause: unknown, event: string, fields: object): string {
   if (told instanceof FeitianError) return '';
   const logged = randomBytes(6).toString('hex');

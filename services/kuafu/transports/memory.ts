@@ -6,7 +6,7 @@ import { FrameParser } from '../core/frame-parser.ts';
 import type { Channel, ChannelEvents, Listener, OutgoingFrame, Transport } from '../transport.ts';
 import { Outbox } from './outbox.ts';
 
-/** What a network does to one frame: a list of delays in milliseconds, one for each copy that arrives. Empty: the frame is lost. */
+/** The fate of one frame: a delay in milliseconds for each copy that arrives. Empty if the frame is lost. */
 export type Fate = number[];
 
 /** The faults of a simulated network, as a parameter of the in-memory transport. `from` and `to` are the names of the two ends. */

@@ -134,7 +134,7 @@ function chainOf(socket: TLSSocket): Uint8Array[] {
   return chain;
 }
 
-/** What the error codes of OpenSSL and Node mean. */
+/** Descriptions of the certificate error codes of OpenSSL and Node. */
 const PROBLEMS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'has expired',
   CERT_NOT_YET_VALID: 'is not valid yet',

@@ -3,7 +3,7 @@ import type { NodesSnapshot } from '../contract.ts';
 import { listAll } from './list.ts';
 import type { NuwaRpc } from './rpc.ts';
 
-/** What to read: only the node, also its children, or everything below it. */
+/** Extent of a snapshot: only the node, also its children, or everything below it. */
 export type Depth = 'node' | 'children' | 'all';
 
 /** Number of directories to read in parallel. Enough to hide the network latency without overloading the server. */

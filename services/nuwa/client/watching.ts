@@ -6,7 +6,7 @@ import { type Batch, bytesOf, Follower } from '../core/client/feed.ts';
 /** Delay before asking a server again that lags behind. */
 const BEHIND_MS = 20;
 
-/** What the loop of a watcher needs from its client's watches. */
+/** The operations of `Watches` that an iterator uses. */
 export interface WatchingPort {
   begin: Promise<number | undefined>;
   /** The watch starts from now, so it is at or near the position of the feed. */

@@ -7,7 +7,7 @@ import type { FileSystem } from './file-system.ts';
 import { BIRTH, type Listing, writeAll, writeAside } from './files.ts';
 import { Reached } from './reached.ts';
 
-/** Contents of the file `birth`. A birth is the random id of one incarnation of a server's files; core/founding.ts explains its purpose. */
+/** Contents of the file `birth`: the random id of this incarnation of a server's files, and its voting state (see core/founding.ts). */
 export interface BirthRecord {
   readonly id: string;
   /** Never changes back to false. */

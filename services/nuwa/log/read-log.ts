@@ -8,7 +8,7 @@ import { decodeRecords } from './record.ts';
 
 export const SEGMENT_KIND = 'NUWALOG2';
 
-/** What is known about a segment after reading it. */
+/** The result of reading a segment. */
 export interface ReadSegment {
   salt: Buffer;
   /** Where the last intact frame ends. */

@@ -31,10 +31,7 @@ import { LogReader } from './read-log.ts';
 import { encodeWrites, portionsOf } from './record.ts';
 import { loadSnapshot, snapshotMark, writeSnapshot } from './snapshot-file.ts';
 
-/**
- * Log size that triggers a snapshot. Replaying 32 MiB takes well under a second, and a snapshot of a small tree every 32 MiB costs little compared to
- * writing them.
- */
+/** Log size that triggers a snapshot. Replaying 32 MiB takes well under a second, and snapshotting a small tree costs little next to writing it. */
 const LOG_BYTES_MAX = 32 * 1024 * 1024;
 /** A segment ends at this size even if no snapshot was made at half of it, because a starting server reads whole segments into memory. */
 const SEGMENT_BYTES_MAX = 2 * LOG_BYTES_MAX;

@@ -1,7 +1,7 @@
 /**
- * Limits how many calls are answered per turn of the event loop. All reads of a turn may become ready at once, up to a hundred thousand. Encoding and
- * sending their replies together would take a second, in which no heartbeat is sent. So further answers wait for the next turns, in order, and peer
- * messages and ticks are handled in between. A delayed answer shows a newer state, which is just as correct.
+ * Limits how many calls are answered per turn of the event loop. Up to a hundred thousand reads may become ready at once. Sending all their replies
+ * would take a second, in which no heartbeat is sent. So further answers wait for the next turns, in order, and peer messages and ticks are handled
+ * in between. A delayed answer shows a newer state, which is just as correct.
  */
 const ANSWERS_PER_TURN = 256;
 

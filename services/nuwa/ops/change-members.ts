@@ -30,7 +30,7 @@ const ADDRESS = /^(?:tcp|tls):\/\/(\[[0-9a-fA-F:.]+\]|[^/:[\]\s]+):(\d{1,5})$/;
 function changeOf(kind: MemberChange['kind'], id: string, address: string | undefined): MemberChange {
   if (kind === 'promote' || kind === 'remove') return { kind, id };
   if (!ID.test(id))
-    throw new NuwaError('BadMembers', `${JSON.stringify(id)} is not a valid server name: use lower-case letters, digits and dashes`);
+    throw new NuwaError('BadMembers', `${JSON.stringify(id)} is not a valid server name: use lowercase letters, digits and dashes`);
   if (!address) throw new NuwaError('BadMembers', `${kind} needs the address of ${id}`);
   const port = Number(ADDRESS.exec(address)?.[2] ?? 0);
   if (port < 1 || port > 65_535)

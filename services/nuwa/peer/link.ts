@@ -11,7 +11,6 @@ import { Pipe } from './pipe.ts';
 
 export interface LinkOptions {
   cluster: string;
-  /** This server. */
   from: ServerId;
   /** The address of this server. */
   ownAddress: string;

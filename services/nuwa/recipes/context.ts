@@ -11,7 +11,7 @@ import type { Watches } from '../client/watches.ts';
 import { CompactedError, NuwaError, type NuwaEvent, type NuwaNode } from '../contract.ts';
 import type { RequestId } from '../core/tree/command.ts';
 
-/** What recipes need from the client. */
+/** The parts of the client that recipes use. */
 export interface RecipeContext {
   readonly rpc: NuwaRpc;
   readonly sessions: Sessions;
@@ -121,7 +121,7 @@ export async function withinSession<T>(
   }
 }
 
-/** Resolves like `promise`, unless the signal aborts first. A later result of the promise is passed to `late`. */
+/** Resolves like `promise`, unless the signal aborts first. A later result of the promise is passed to `onLate`. */
 export function orAbort<T>(promise: Promise<T>, signal: AbortSignal, late: (value: T) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     let given = false;

@@ -40,7 +40,6 @@ export class Outbox {
     return this.#stalledAtMs;
   }
 
-  /** Writes one packet. */
   packet(write: (writer: Writer) => void): void {
     this.#writer.begin();
     write(this.#writer);

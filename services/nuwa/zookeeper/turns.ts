@@ -38,7 +38,6 @@ export class Turns {
     this.#answered = answered;
   }
 
-  /** Number of unanswered requests. */
   get outstanding(): number {
     return this.#slots.length - this.#head;
   }

@@ -22,7 +22,7 @@ export interface GroupConfig {
   readonly members: readonly GroupMember[];
 }
 
-/** What a server must never forget. It must be on disk before other servers learn about it (section 3.3, figure 3.1). */
+/** Raft's persistent state. It must be on disk before other servers learn about it (section 3.3, figure 3.1). */
 export interface HardState {
   readonly term: number;
   readonly vote: ServerId | undefined;
@@ -223,7 +223,7 @@ export interface RaftStatus {
   }[];
 }
 
-/** What a server reads from its disk at its start. */
+/** The persistent state that a server loads at its start. */
 export interface RaftStored {
   readonly hardState: HardState;
   /** The log starts after this entry. If nothing was compacted: index 0 and the first configuration of the group. */
