@@ -3,7 +3,7 @@
  *
  *   - a `package` that is not a Pangu path: a local directory, or a `.tgz` file
  *   - an `image` that is not a Pangu path: a tar file
- * - for tasks without a `package`, the files that they name, such as `map.py` in `["python3", "map.py"]`, and the files that those import or mention
+ *   - for tasks without a `package`, the files that they name (`map.py` in `["python3", "map.py"]`) and those that these import or mention
  *
  * All paths are relative to the document.
  */
