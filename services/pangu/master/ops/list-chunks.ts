@@ -20,7 +20,7 @@ export async function heldReplicas(
   return { replicas: found.slice(0, limit), more: found.length > limit };
 }
 
-/** Chunks without bytes are omitted: they may be allocated but not written yet. */
+/** Lists the ids of a node's chunks. Empty chunks are omitted: they may be allocated but not written yet. */
 export async function heldChunks({ db }: MasterContext, { node, after = '', limit }: Request<'heldChunks'>): Promise<Reply<'heldChunks'>> {
   const found = await rows<{ chunk: string }>(
     db,

@@ -5,6 +5,7 @@ import { locateChunks } from '../chunks/chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { settleLog } from '../logs/settle-log.ts';
 
+/** Returns the current locations of a file's chunks, by file id, for a reader that already has it open. */
 export async function locate(context: MasterContext, { file, near, settle }: Request<'locate'>) {
   const there = await rows(context.db, sql`select id from pangu.inodes where id = ${file}`);
   if (there.length === 0) throw new PanguError('ENOENT', 'the file was removed');

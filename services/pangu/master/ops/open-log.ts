@@ -9,7 +9,7 @@ import { addLogChunk, lockLog, openChunkOf, placeLogChunk, toPlace } from '../lo
 import { chunkBytesBelow, endOf, parentOf, walk } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
-/** The unique key of (parent, name) decides which caller creates the log; all others find it. */
+/** Opens a log, and creates it if needed. The unique key of (parent, name) decides which of several callers creates it. */
 export async function openLog(context: MasterContext, request: Request<'openLog'>, owner = ''): Promise<LogPlaced> {
   const { db } = context;
   const { path, file, replicas, minReplicas, parents } = request;

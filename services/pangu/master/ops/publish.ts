@@ -22,9 +22,8 @@ const PUBLISH_KEEP_MS = 30 * 24 * 3600_000;
 type Publication = Request<'publish'>['publications'][number];
 
 /**
- * Creates directories with files that are moved into them, all in one transaction: nobody sees some of them without the others, or an incomplete
- * one.
- * With `overwrite`, existing directories are removed in the same transaction. Missing parents are created.
+ * Creates directories and moves files into them, all in one transaction, so readers see all of them complete, or none. With `overwrite`, existing
+ * directories are removed in the same transaction. Missing parents are created.
  */
 export async function publish(context: MasterContext, { publishId, publications }: Request<'publish'>, owner = '') {
   const directories = publications.map(({ directory }) => parsePath(directory));
@@ -78,7 +77,7 @@ export async function publish(context: MasterContext, { publishId, publications 
   return {};
 }
 
-/** A file, and the number of the publication that it belongs to. */
+/** A file to move; `into` is the index of its publication. */
 interface Move {
   source: Child;
   into: number;

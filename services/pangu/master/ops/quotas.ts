@@ -7,7 +7,7 @@ import { limitLogs } from '../logs/limit-logs.ts';
 import { find } from '../tree/inodes.ts';
 import { lockQuotas, lockTree, QUOTA_COLUMNS, type QuotaRow } from '../tree/quotas.ts';
 
-/** Counts the existing files while nobody else changes the usage; from then on triggers keep it up to date. Both null: remove the quota. */
+/** Sets a quota, or removes it if both limits are null. Counts the existing files under the quota lock; triggers then keep the usage current. */
 export async function setQuota(context: MasterContext, { path, filesMax, bytesMax }: Request<'setQuota'>) {
   await inTransaction(context.db, async (tx) => {
     await lockTree(tx);

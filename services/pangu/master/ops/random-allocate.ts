@@ -19,8 +19,9 @@ const MAKE_TIMEOUT_MS = 10_000;
 const TRIES = 3;
 
 /**
- * First inserts the rows with length 0, which are invisible to readers. Then creates the chunk on its servers, without those that fail, and makes
- * it valid. If the master fails in between, the next call continues, or the rows are deleted when the file is recovered.
+ * Returns a chunk of a `random` file, and creates it if needed. First inserts the rows with length 0, which are invisible to readers. Then creates
+ * the chunk on its servers, drops those that fail, and activates it. If the master fails in between, the next call continues, or recovery deletes the
+ * rows.
  */
 export async function randomAllocate(
   context: MasterContext,
@@ -86,7 +87,7 @@ function findOrPlace(context: MasterContext, request: Request<'randomAllocate'>,
   });
 }
 
-/** @returns the nodes on which it could not be created */
+/** Creates the chunk on its servers. @returns the nodes on which that failed */
 async function make(
   { chunkServers, chunkServerAt, log }: MasterContext,
   { chunk, version, nodes, chunkBytes }: RandomRow,

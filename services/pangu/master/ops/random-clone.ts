@@ -18,14 +18,14 @@ import { makeDirectories } from '../tree/tree.ts';
 /**
  * A clone is an ordinary file whose chunks have their own ids, on the nodes of the source's chunks. Only the chunk servers know what is shared.
  *
- *   prepare   inserts the rows, has the replicas made, and then checks that the source still has the same epoch, so nobody has written to it
- *   publish   one transaction gives the file its path
+ * 1. Prepare: insert the rows, clone the replicas, then check that the source still has the same epoch, so that it was not written meanwhile.
+ * 2. Publish: one transaction gives the file its path.
  *
- * Until it is published, the clone is a removed file whose `deleted_at` is in the future. So the garbage loop deletes it if anybody fails.
- * The steps are two calls because a writer continues when `prepare` fails. An attempt that still runs then may see later writes, but nobody
- * learns its id, so it is never published.
+ * Until it is published, the clone is a removed file whose `deleted_at` is in the future, so the garbage loop deletes it after any failure. The steps
+ * are two calls because a writer continues when `prepare` fails. An attempt that still runs then may see later writes, but no caller learns its id,
+ * so it is never published.
  */
-/** Longer than one call to a chunk server, and than a client's attempts to publish. */
+/** TTL of an unpublished clone: longer than one call to a chunk server, and than a client's attempts to publish. */
 const KEEP_MS = 60_000;
 const KEEP_UNTIL = sql`now() + make_interval(secs => ${KEEP_MS / 1000})`;
 
@@ -96,7 +96,7 @@ async function readSource(tx: Queryable, file: string, path: string): Promise<In
   return inode;
 }
 
-/** `epoch`: that of the writer, if it is the caller. */
+/** `epoch`: the writer's epoch, if the caller is the source's writer. */
 function assertClonable(source: Inode, epoch: number | undefined, path: string): void {
   if (source.type === 'directory') throw new PanguError('EISDIR', `${path} is a directory`);
   if (source.kind !== 'random') throw new PanguError('EBADF', `${path} is of kind ${source.kind}; only random files can be cloned`);
@@ -145,7 +145,7 @@ async function keep(db: Queryable, clone: string): Promise<void> {
   if (kept.length === 0) throw expired();
 }
 
-/** Only saves time: if this fails, the clone expires. */
+/** Deletes a failed clone early. Best effort: otherwise it expires. */
 async function discard(db: Queryable, clone: string): Promise<void> {
   await db.execute(sql`update pangu.inodes set deleted_at = to_timestamp(0) where id = ${clone} and deleted_at > now()`).catch(() => {});
 }

@@ -12,7 +12,7 @@ const LENGTH_MAX = sql.raw(`
     select from pangu.quotas_above(i.parent) as above (directory) join pangu.quotas q on q.directory = above.directory where q.bytes_max is not null
   ) then greatest(i.size, i.reserved) end`);
 
-/** Writes can only make a file longer; only `randomTruncate` makes it shorter. So a delayed call changes nothing. */
+/** Records the size and stamps of a `random` file, and optionally closes it. The size only grows here, so a delayed call changes nothing. */
 export async function randomCommit(
   { db }: MasterContext,
   { file, epoch, size, close, grow = false, stamps = [] }: Request<'randomCommit'>,
@@ -29,7 +29,7 @@ export async function randomCommit(
     const place = close && inode.target ? await makeRoomAtTarget(tx, inode.target) : undefined;
     const moved = place ? sql`, parent = ${place.parent}, name = ${place.name}, target = null` : sql``;
     const closed = close ? sql`, state = 'closed', writer = null, reserved = null` : sql``;
-    // A file that appears now is checked against the quota with its whole size.
+    // A hidden file that becomes visible now is checked against the quota with its whole size.
     const acknowledged = grow || place ? sql`` : sql`from ${ACKNOWLEDGED}`;
     const [changed] = await rows<Inode & { lengthMax: number | null }>(
       tx,

@@ -9,6 +9,7 @@ import { keepReplicas } from '../random/random-replicas.ts';
 import { findRandomChunk, placeOf, type RandomRow, withStamp } from '../random/random-rows.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 
+/** Adds a replica to a chunk of an open `random` file: begins the copy without `target`, commits it with one (random/random-copy.ts). */
 export async function randomMend(context: MasterContext, { target, ...wish }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
   const row = withStamp(await chunkOfFile(context, wish), wish.stamp);
   // A replica on a draining server is removed when the new one is valid.
@@ -22,8 +23,8 @@ export async function randomMend(context: MasterContext, { target, ...wish }: Re
 }
 
 /**
- * Replicas on draining or dead servers do not count. There cannot be more replicas than servers. Returns a limited number of chunks, those with
- * the fewest replicas first; the caller asks again after it has repaired them.
+ * Lists under-replicated chunks of a `random` file; replicas on draining or dead servers do not count. Returns a limited number, those with the
+ * fewest replicas first; the caller asks again after it has repaired them.
  */
 export async function randomShort(context: MasterContext, { file }: { file: string }): Promise<{ indexes: number[] }> {
   const { db, chunkServers } = context;

@@ -14,10 +14,10 @@ interface Held {
 }
 
 /**
- * One transaction makes the file shorter, deletes the rows of chunks after its end, and stores in the row of the last chunk where it must still
- * be cut. The writer does this now, or a recovery of the file does it later. Until then nobody reads those bytes, because they are after the end.
- * The epoch increases, so that delayed reports of a larger size are refused.
- * The deleted chunks are removed from their servers before this returns, so that clients with cached locations cannot read them.
+ * Shortens a `random` file. One transaction sets the size, deletes the rows of chunks after the end, and stores in the row of the last chunk where it
+ * must still be cut. The writer does this now, or a recovery of the file does it later. Until then those bytes are not read, because they are after
+ * the end. The epoch increases, so that delayed reports of a larger size are refused. The deleted chunks are removed from their servers before this
+ * returns, so that clients with cached locations cannot read them.
  */
 export async function randomTruncate(
   context: MasterContext,
@@ -62,7 +62,7 @@ export async function randomTruncate(
     return { epoch: inode.epoch + 1, cutting: cut.length > 0, gone, again: false };
   });
   await Promise.all(done.gone.map(({ chunk, nodes }) => retire(context, chunk, nodes)));
-  // The first attempt may still be removing them.
+  // The first attempt may still be removing the chunks from their servers.
   if (done.again) await placesForgotten();
   return { epoch: done.epoch, cutting: done.cutting };
 }

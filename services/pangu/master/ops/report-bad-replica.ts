@@ -10,9 +10,9 @@ import { findRandomChunk } from '../random/random-rows.ts';
 import { isUseless, judgeReplica, VERIFY_TIMEOUT_MS } from '../replicas/judge-replica.ts';
 
 /**
- * The reader itself may have the fault, in its memory or network. So the reported replica is verified on its server. It is dropped only if this
- * fails too and another replica is valid. If all replicas are damaged, it is repaired block by block from the others. The last replica of a chunk
- * is never dropped. If a block is damaged on all of them, the ledger and fsck report this until a valid one is found.
+ * Handles a report of a damaged replica. The fault may be in the reader's memory or network, so the replica is verified on its server. It is dropped
+ * only if this fails too and another replica is valid. If all replicas are damaged, it is repaired block by block from the others. The last replica
+ * of a chunk is never dropped. If a block is damaged on all of them, the ledger and fsck report this until a valid one is found.
  */
 export async function reportBadReplica(context: MasterContext, { chunk, node, reason }: { chunk: string; node: string; reason: string }) {
   const { db, log } = context;
@@ -57,7 +57,7 @@ export async function reportBadReplica(context: MasterContext, { chunk, node, re
   return { dropped: false };
 }
 
-/** @returns whether the replica on `node` is valid now */
+/** Repairs the replica on `node` block by block from the others. @returns whether it is valid now */
 async function mend(
   { chunkServers, chunkServerAt, log }: MasterContext,
   chunk: string,

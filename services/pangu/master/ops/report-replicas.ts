@@ -34,7 +34,7 @@ export async function reportReplicas(context: MasterContext, { node, lost, bad }
   return {};
 }
 
-/** @returns whether a row was deleted */
+/** Drops a replica whose file is confirmed missing, unless it is the last one. @returns whether a row was deleted */
 export async function dropLost(context: MasterContext, chunk: string, node: string): Promise<boolean> {
   if (!['missing', 'out'].includes((await judgeReplica(context, chunk, node, 0)).kind)) return false;
   const why = { kind: 'replicaLost', cause: `its file is no longer on ${node}` } as const;

@@ -8,8 +8,8 @@ import { judgeReplica } from '../replicas/judge-replica.ts';
 const SEAL_TIMEOUT_MS = 10_000;
 
 /**
- * Verifies the chunk on one node after the other until one is completely valid. The others must have the same length and are verified later by
- * scrubbing. If each one has a damaged block, the rest of the chunk is still readable.
+ * Seals a chunk for adoption, and verifies it on one node after the other until a replica is completely valid. The others must have the same length
+ * and are verified later by scrubbing. If each one has a damaged block, the rest of the chunk is still readable.
  */
 export async function secureChunk(
   context: MasterContext,

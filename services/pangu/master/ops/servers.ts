@@ -54,7 +54,7 @@ function figuresOf(row: { replicas: number; bytes: number } | undefined): { repl
   return { replicas: row?.replicas ?? 0, bytes: row?.bytes ?? 0 };
 }
 
-/** The state of the chunk servers for callers that may read here. */
+/** The state of the chunk servers, for callers with read permission only (`servers` needs admin). */
 export async function space(context: MasterContext) {
   return { servers: (await servers(context)).servers };
 }
@@ -65,7 +65,7 @@ function liveChunkServer({ chunkServers, chunkServerAt }: MasterContext, node: s
   return chunkServerAt(server.address);
 }
 
-/** Masters learn about this through Nuwa. One that does not know it yet may still choose the server, which then refuses. */
+/** Sets the flag on the server; masters learn it through Nuwa. A master that does not know yet may still choose the server, which then refuses. */
 export async function setDraining(context: MasterContext, { node, draining }: { node: string; draining: boolean }) {
   await liveChunkServer(context, node).setDraining({ node, draining });
   return {};

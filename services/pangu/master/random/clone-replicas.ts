@@ -5,7 +5,7 @@ import { PanguError } from '../../contract.ts';
 import { RANDOM_CLONES_MAX } from '../../random-chunk-contract.ts';
 import type { MasterContext } from '../context.ts';
 
-/** A writer that clones its file cannot write meanwhile, so a server that hangs is left out early. */
+/** A writer cannot write while it clones its file, so a server that hangs is skipped after a short timeout. */
 const PROBE_TIMEOUT_MS = 2_000;
 /** Enough for a checkpoint of the whole journal, and some syncs for each chunk. */
 const CLONE_TIMEOUT_MS = 30_000;
@@ -20,7 +20,7 @@ export interface ClonedChunk {
 }
 
 interface Cloning {
-  /** Of the source, for messages. */
+  /** Path of the source file, for error messages. */
   path: string;
   chunks: readonly ClonedChunk[];
   minReplicas: number;
@@ -50,8 +50,8 @@ export async function cloneReplicas(context: MasterContext, cloning: Cloning): P
 }
 
 /**
- * Nothing is shared until all servers of the file are upgraded, because an upgrade may go back, and the older version cannot read shared chunks.
- * @returns why the server cannot clone now, if it cannot
+ * Checks that a server supports clones. Nothing is shared until all servers of the file are upgraded, because an upgrade may be rolled back, and the
+ * older version cannot read shared chunks. @returns why the server cannot clone now, if it cannot
  */
 async function probe(context: MasterContext, node: string): Promise<string | undefined> {
   try {

@@ -4,7 +4,7 @@ import { findRandomChunk } from './random-rows.ts';
 import { probeReplicas } from './replica-calls.ts';
 
 /**
- * Compares the replicas that readers may use, for a chunk of a closed file. Nothing tells which of two such replicas is right, so all are named.
+ * Compares the readable replicas of a chunk of a closed file. If two differ, it is unknown which is right, so both are reported.
  * @returns for each node, the nodes whose replicas differ from its own
  */
 export async function findDivergent(context: MasterContext, chunk: string): Promise<Map<string, string[]>> {

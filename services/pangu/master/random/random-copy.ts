@@ -15,19 +15,16 @@ import { probeReplicas, pullReplica, tellVersion } from './replica-calls.ts';
 import { retire } from './retire.ts';
 
 /**
- * Creates one more replica of a chunk of a `random` file, or replaces one. A sealed chunk can be copied at any time (copy-replica.ts), but this
- * one may be written meanwhile. So there are two steps:
+ * Creates one more replica of a chunk of a `random` file, or replaces one. A sealed chunk can be copied at any time (copy-replica.ts), but this one
+ * may be written meanwhile. So there are two steps:
  *
- *   begin   a row in `copies` names the new replica. It fetches the current content (`randomPull`), with version 0, which nobody reads or writes
- *   count   it fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if
- *           neither version nor writer has changed, the version increases and the new replica becomes valid. Nobody may write between these: for an
- *           open file, only its writer requests this and suspends its writes; for a closed one, the transaction detects whether it was opened
+ * 1. Begin: a row in `copies` names the new replica. It fetches the current content (`randomPull`) with version 0, which clients never use.
+ * 2. Commit: it fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if neither
+ *    version nor writer has changed, the version increases and the new replica becomes valid. No write may happen during this step: for an open file,
+ *    only its writer requests it and suspends its writes; for a closed one, the transaction detects whether it was opened.
  */
 
-/**
- * A copy expires after this time if nobody renews it, because its writer or the master has failed. Until then, the target's file is not treated
- * as garbage.
- */
+/** TTL of a row in `copies`, which expires if the writer or the master fails. Until then, the target's file is not treated as garbage. */
 const COPY_MS = 30_000;
 
 /** `row`: the chunk after its replicas were aligned. */
@@ -69,7 +66,7 @@ export async function countRandomCopy(
   const current = [...sources.filter(({ node }) => node !== from), { node: target }];
   await Promise.all([tellVersion(context, made, current), from === undefined ? undefined : retire(context, row.chunk, [from])]);
   context.log.info({ chunk: row.chunk, node: target, from, version: made.version }, 'random.replica.made');
-  // Nobody else removes the rows of an open file, so a dead node could never be drained.
+  // Drop replicas on dead nodes here: nothing else removes the rows of an open file, so such a node could never be drained.
   const survivors = await counted(context, made);
   if (survivors.length === made.nodes.length || survivors.length < made.wanted) return made;
   const why = { kind: 'replicaLeft', cause: 'its node is dead, and it was replaced' } as const;
@@ -169,7 +166,7 @@ async function reserve(
   return reserved.length > 0 ? node! : { outcome: 'failed', reason: `chunk ${row.chunk} is already being copied` };
 }
 
-/** Renews the copy while it is in progress. */
+/** Runs `work`, and renews the copy's row in `copies` meanwhile. */
 async function holding<T>({ db, log }: MasterContext, chunk: string, node: string, work: () => Promise<T>): Promise<T> {
   const renew = async (): Promise<void> => {
     await db.execute(sql`

@@ -24,16 +24,15 @@ import { RANDOM_COLUMNS, type RandomRow, recordStamps } from './random-rows.ts';
 import { probeReplicas, pullReplica } from './replica-calls.ts';
 
 /**
- * Closes a `random` file whose writer has failed. Its last writes may be on some replicas and not on others, and readers must not see both
- * states.
+ * Closes a `random` file whose writer has failed. Its last writes may be on some replicas and not on others, and readers must not see both states.
  *
- *   0. wait     if some of its servers have just come back, for the others
- *   1. claim    one transaction: `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden file is
- *               removed at once. If a chunk has fewer than `minReplicas` on registered servers, nothing more is done
- *   2. fence    each chunk gets the next version on the servers that answer, which then refuse late writes of the old writer
- *   3. equal    the replica with the latest write is kept, and the others fetch the differences. A replica whose server is away stays in the
- *               rows with the old version, and is made equal when it is back
- *   4. record   one transaction, if the epoch is unchanged: size of the file, stamps, chunks that were never created are deleted, state `closed`
+ * 0. Wait: if some of its servers have just come back, give the others time to follow.
+ * 1. Claim, in one transaction: `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden file is removed
+ *    at once. If a chunk has fewer than `minReplicas` on registered servers, nothing more is done.
+ * 2. Fence: each chunk gets the next version on the servers that answer, which then refuse late writes of the old writer.
+ * 3. Equalise: the replica with the latest write is kept, and the others fetch the differences. A replica whose server is down stays in the rows with
+ *    the old version, and is made equal when it is back.
+ * 4. Record, in one transaction and if the epoch is unchanged: size, stamps and state `closed`. Chunks that were never created are deleted.
  *
  * Every step can be repeated. A chunk that still has to be cut (its row is shorter than a normal chunk) is cut. The file ends at the last written
  * byte, so acknowledged writes after the size that a master knew are kept.
@@ -43,7 +42,7 @@ const CUT_TIMEOUT_MS = 10_000;
 const PARALLEL_MAX = 8;
 const LOOK_MS = 250;
 
-/** `end`: the end of the chunk's data in the file. `stamp`: what every complete replica has. */
+/** `end`: the end of the chunk's data in the file. `stamp`: the stamp that every complete replica has. */
 interface Settled {
   chunk: string;
   end: number;
@@ -104,7 +103,7 @@ function isEnough({ minReplicas }: RandomRow, count: number, silent: readonly st
   return count > 0 && !mustAwaitServers({ count, minReplicas, silent, dead });
 }
 
-/** Without this, the next writer would begin with the first server that is back after an outage, and drop the replicas of the others. */
+/** After an outage, waits briefly for all servers. Otherwise the next writer would start with the first one back, and drop the other replicas. */
 async function awaitReturningServers(context: MasterContext, file: string): Promise<void> {
   const giveUpAtMs = performance.now() + 2 * RANDOM_RETURN_MS;
   for (;;) {
@@ -166,8 +165,8 @@ async function makeAllEqual(context: MasterContext, fenced: Aligned, epoch: numb
 const isSame = (a: ReplicaState, b: ReplicaState): boolean => a.digest === b.digest && (a.stamp ?? b.stamp) === (b.stamp ?? a.stamp);
 
 /**
- * Throws if a replica cannot be cut; the next recovery continues.
- * @returns the stamp of the cut. A silent replica lacks it, so the bytes after the end never come back
+ * Completes a pending truncation. Throws if a replica cannot be cut; the next recovery continues.
+ * @returns the stamp of the cut. A replica that did not answer lacks it, so the bytes after the end never come back
  */
 async function cut({ chunkServers, chunkServerAt }: MasterContext, row: RandomRow, current: readonly ReplicaState[]): Promise<number> {
   const { chunk, version, length } = row;
