@@ -44,7 +44,7 @@ export const PANGU_MASTER_METRICS = {
   badReplicas: counter('feitian_pangu_bad_replicas_total', 'Replicas dropped because of wrong checksums'),
 } as const satisfies MetricSpecs;
 
-/** Metrics of healing: what the master with the control loop does, and what workflows let masters copy. Add counters up over instances. */
+/** Metrics of repair and cleanup, by the control loop and by workflows through any master. Sum the counters over instances. */
 export const PANGU_HEALING_METRICS = {
   controls: gauge('feitian_pangu_control', '1 on the master that runs the control loop'),
   nodesMissed: gauge('feitian_pangu_nodes_missed', 'Missing chunk servers that have replicas; state is away or dead', 'state'),
@@ -66,7 +66,7 @@ export const PANGU_HEALING_METRICS = {
   replicasLost: counter('feitian_pangu_replicas_lost_total', 'Replicas whose files were missing on their disks'),
 } as const satisfies MetricSpecs;
 
-/** Scrubbing, by each chunk server. */
+/** Metrics of scrubbing, reported by each chunk server. */
 export const PANGU_SCRUB_METRICS = {
   scrubbedBytes: counter('feitian_pangu_scrubbed_bytes_total', 'Bytes read from disk and verified by scrubbing'),
   scrubBad: counter('feitian_pangu_scrub_bad_total', 'Chunks that scrubbing found damaged'),

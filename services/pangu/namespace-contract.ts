@@ -18,13 +18,13 @@ const TIME_MS_MAX = 253_402_300_799_999;
 export const serverSchema = z.object({
   node: nodeSchema,
   rack: z.string(),
-  /** It is registered now. */
+  /** Whether the server is registered in Nuwa. */
   up: z.boolean(),
   draining: z.boolean(),
   freeBytes: bytesSchema,
   /** The size of the disks that accept chunks. */
   totalBytes: bytesSchema.default(0),
-  /** The machine on which it runs; its own name if not configured. */
+  /** The host on which the server runs; the node's name if not configured. */
   machine: z.string().default(''),
   disks: z.array(diskSpaceSchema).default([]),
   replicas: z.int(),

@@ -8,7 +8,7 @@ import { chunkBytesSchema, crcSchema, idSchema, nodeSchema, offsetSchema, ticket
  *
  * Every request has the version of the chunk that its caller knows. A server with another version refuses with `StaleVersion`: the server or the
  * caller missed that a replica was dropped. So a late write, or a replica that returns, can neither change data nor return old data. A server whose
- * replica has a lower stamp than the request's `stampMin` refuses in the same way (core/random-replicas.ts).
+ * replica has a lower stamp (write counter) than the request's `stampMin` refuses in the same way (core/random-replicas.ts).
  *
  * All stamps are optional, because released clients and servers have none.
  */
@@ -38,8 +38,8 @@ export const randomChunkMethods = {
     access: PEER,
   }),
   /**
-   * Creates each `chunk` with the first version and the bytes of `from`, on disk. The two share a file until one is changed. An existing chunk is
-   * not changed. `from` must have `version` or a later one, and the caller ensures that nobody writes to it. Errors: Draining.
+   * Creates each `chunk` with the first version and the bytes of `from`, on disk. The two share a file until one is changed. An existing chunk is not
+   * changed. `from` must have `version` or a later one, and the caller ensures that it is not written meanwhile. Errors: Draining.
    */
   randomClone: idempotentMethod({
     request: z.object({
@@ -50,10 +50,9 @@ export const randomChunkMethods = {
     access: PEER,
   }),
   /**
-   * Writes the attachment to the chunk at `offset`, and syncs it if `durable`. Kuafu never repeats this call: a delayed copy could undo a later
-   * write (see client/random-chunk.ts).
-   * `boot`: boot id of the machine; if it changes, writes that were not durable are lost.
-   * Errors: Copying (nothing was written yet; send it again).
+   * Writes the attachment to the chunk at `offset`, and syncs it if `durable`. Kuafu never repeats this call: a delayed copy could undo a later write
+   * (see client/random-chunk.ts). `boot`: boot id of the host; if it changes, writes that were not durable are lost. Errors: Copying (nothing was
+   * written yet; send it again).
    */
   randomWrite: method({
     request: z.object({ ...named, offset: offsetSchema, crc: crcSchema, stamp: stampSchema, durable: z.boolean(), ticket: ticketSchema }),
@@ -88,9 +87,9 @@ export const randomChunkMethods = {
     access: WITH_TICKET,
   }),
   /**
-   * Makes this replica equal to the one on `from`, which has version `version`, by fetching the blocks that differ. A missing replica is created
-   * with version 0, which nobody reads or writes. With `ownVersion`, this replica must exist and keep that version, so that it takes no writes meanwhile.
-   * The reply describes this replica. If the source was written meanwhile, they still differ. Errors: SourceFailed, NoSpace, DiskFailed.
+   * Makes this replica equal to the one on `from`, which has version `version`, by fetching the blocks that differ. A missing replica is created with
+   * version 0, which clients never use. With `ownVersion`, this replica must exist and keep that version, so that it takes no writes meanwhile. The
+   * reply describes this replica. If the source was written meanwhile, they still differ. Errors: SourceFailed, NoSpace, DiskFailed.
    */
   randomPull: idempotentMethod({
     request: z.object({

@@ -18,13 +18,13 @@ import { leaseFields } from './write-contract.ts';
 /**
  * Master methods for `random` files, which can be written at any offset. Part of `masterService`.
  *
- * Chunk n contains the bytes from n × chunkBytes on, and is created by the first write to it; missing chunks read as zeros. Each chunk has a
- * version and a stamp, and only replicas that have both are read (core/random-replicas.ts).
- * Clients may cache the location of replicas for `RANDOM_PLACE_MS`. A write that a replica has missed is not acknowledged before this time is
- * over, because somebody might still read from that replica.
+ * Chunk n contains the bytes from n × chunkBytes on, and is created by the first write to it; missing chunks read as zeros. Each chunk has a version
+ * and a stamp (write counter), and only replicas that have both are read (core/random-replicas.ts). Clients may cache the location of replicas for
+ * `RANDOM_LOCATION_MS`. A write that a replica has missed is not acknowledged before this time is over, because a client might still read from that
+ * replica.
  */
 export const RANDOM_PLACE_MS = 2_000;
-/** Servers that were away together come back one after the other. After the first, the others get this long before work continues without them. */
+/** After an outage, servers return one by one. Once the first is back, the others get this long before work continues without them. */
 export const RANDOM_RETURN_MS = 5_000;
 export const RANDOM_INDEXES_MAX = 1_024;
 
@@ -120,9 +120,9 @@ export const randomMethods = {
     access: OF_FILE,
   }),
   /**
-   * Records the size of a file that has grown; with `close` it also releases the lease. With `grow` the writer asks before it grows the file:
-   * EDQUOT if a quota forbids it.
-   * `stamps`: of the last acknowledged and synced write to each chunk. `lengthMax` as in `randomAllocate`: a quota may have been set since.
+   * Records the size of a file that has grown; with `close` it also releases the lease. With `grow` the writer asks before it grows the file: EDQUOT
+   * if a quota forbids it. `stamps`: the stamp of the last acknowledged and synced write to each chunk. `lengthMax` as in `randomAllocate`: a quota
+   * may have been set since.
    */
   randomCommit: idempotentMethod({
     request: z.object({
@@ -148,7 +148,10 @@ export const randomMethods = {
     request: z.object({ ...heldSchema, length: bytesSchema }),
     access: OF_FILE,
   }),
-  /** Deletes chunks of the file, so that their ranges read as zeros. They are named by id, so a delayed call cannot hit their successors. */
+  /**
+   * Deletes chunks of the file, so that their ranges read as zeros. They are named by id, so a delayed call cannot hit newer chunks at the same
+   * index.
+   */
   randomDiscard: idempotentMethod({
     request: z.object({ ...heldSchema, chunks: z.array(idSchema).max(RANDOM_INDEXES_MAX) }),
     access: OF_FILE,
@@ -171,8 +174,8 @@ export const randomMethods = {
   }),
   /**
    * Makes `survivors` the only valid replicas of a chunk and gives them the next version. When this returns, the others are never read again. If
-   * somebody else has done this since `version`, it returns the current state. `stamp`: of the last write that was acknowledged.
-   * Errors: ESTALE, EIO (fewer than the file's `minReplicas`, or none of them answers).
+   * another call has done this since `version`, it returns the current state. `stamp`: the stamp of the last acknowledged write. Errors: ESTALE, EIO
+   * (fewer than the file's `minReplicas`, or none of them answers).
    */
   bumpVersion: idempotentMethod({
     request: z.object({
@@ -193,9 +196,9 @@ export const randomMethods = {
     access: OF_FILE,
   }),
   /**
-   * Creates one more replica of a chunk that is open for writing, in two steps. First most of it is copied while the writer continues. Then, with
-   * `target` and no write in progress, the rest is copied and the replica becomes valid.
-   * No `target` in the reply: there is nothing to do.
+   * Repairs a chunk that is open for writing by adding a replica, in two steps. First most of it is copied while the writer continues. Then, with
+   * `target` and no write in progress, the rest is copied and the reply has the chunk's new location (`place`). No `target` in the first reply:
+   * nothing to do.
    */
   randomMend: idempotentMethod({
     request: z.object({ ...heldSchema, chunk: idSchema, version: versionSchema, stamp: stampSchema, target: nodeSchema.optional() }),

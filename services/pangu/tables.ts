@@ -112,7 +112,7 @@ export const chunks = pangu.table(
     state: text('state', { enum: CHUNK_STATES }).notNull().default('open'),
     /** The version of a chunk of a `random` file. It increases whenever its replicas change. Replicas with another version are never read. */
     version: bytes('version').notNull().default(0),
-    /** A replica of a `random` file with a lower stamp lacks acknowledged writes (core/random-replicas.ts). */
+    /** Write counter of a `random` file's chunk. A replica with a lower stamp lacks acknowledged writes (core/random-replicas.ts). */
     stamp: bytes('stamp').notNull().default(0),
     /** The node that orders the records, for a chunk of a `log` file. */
     primary: text('primary_node'),
@@ -190,7 +190,6 @@ export const quotas = pangu.table(
   (table) => [check('quotas_some_limit_check', sql`${table.filesMax} >= 0 or ${table.bytesMax} >= 0`)],
 );
 
-/** Extended attributes. */
 export const attributes = pangu.table(
   'attributes',
   {
@@ -223,7 +222,7 @@ export const logMarks = pangu.table(
   (table) => [primaryKey({ name: 'log_marks_pkey', columns: [table.file, table.writer] }), index('log_marks_at_index').on(table.at)],
 );
 
-/** Settings for the whole cluster, by name. Every master reads them (core/settings.ts). */
+/** Settings for the whole cluster, by name. Every master reads them (master/settings.ts). */
 export const settings = pangu.table('settings', { name: text('name').primaryKey(), value: text('value').notNull() });
 
 /**

@@ -10,11 +10,11 @@ export interface TicketKey {
 /** Valid tickets are cached, up to this number. */
 const REMEMBERED_MAX = 10_000;
 
-/** The known keys: tickets are made with the newest one and checked with any. */
+/** Issues and verifies chunk tickets (core/ticket.ts). Tickets are signed with the current key and verified with any known key. */
 export class Tickets {
   #keys = new Map<string, Uint8Array>();
   #current: string | undefined;
-  /** Ticket and claim → expiry time. */
+  /** Cache of verified tickets: expiry time by ticket and claim. */
   readonly #good = new Map<string, number>();
 
   /** `current`: id of the key to make tickets with. */

@@ -24,7 +24,7 @@ const rate = z.int().min(1).max(Number.MAX_SAFE_INTEGER);
 /** The argument of each workflow; `carried` is the state that one run passes to the next (continue-as-new). */
 export const workSchema = z.strictObject({
   user: userName,
-  /** @default the cluster's setting for healing */
+  /** @default the cluster's `repairBytesPerSecond` */
   bytesPerSecond: rate.optional(),
   /** The nodes to be drained. */
   nodes: z.array(z.string().min(1).max(255)).max(64).default([]),
@@ -70,7 +70,7 @@ export interface WorkNode {
   up: boolean;
   replicas: number;
   bytes: number;
-  /** The planned number of bytes in the end. */
+  /** The number of bytes that the node should have when the work is done. */
   target: number;
 }
 
@@ -85,11 +85,11 @@ export interface WorkProgress {
   bytes: number;
   replicasLeft: number;
   bytesLeft: number;
-  /** Null: the cluster's setting for healing. */
+  /** Null: the cluster's `repairBytesPerSecond`. */
   bytesPerSecond: number | null;
   /** What the workflow is waiting for, or why it ended. */
   message: string;
-  /** For a drain: what has left each node. For a balance: what has come to each node that had too little. */
+  /** By node: the replicas moved off it (drain), or onto it (balance). */
   nodes?: Record<string, NodeMoves>;
   startedAtMs: number;
   finishedAtMs?: number;
@@ -124,6 +124,6 @@ export interface WorkStep {
   done: boolean;
   /** What the workflow is waiting for; empty if it makes progress. */
   waiting: string;
-  /** For a balance: what has come to each node. */
+  /** For a balance: the replicas moved onto each node. */
   arrived?: Record<string, Pick<NodeMoves, 'replicas' | 'bytes'>>;
 }

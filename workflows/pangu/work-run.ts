@@ -73,7 +73,7 @@ export class WorkRun {
     }
   }
 
-  /** Runs one step and adds its result to the state. While the work is paused, it waits first. `of`: identifies the series of steps, if several run in parallel. */
+  /** Runs one step and adds its result to the state. While the work is paused, it waits first. `scope`: the node whose step this is, or `all`. */
   async step(of: string, run: (stepMs: number) => Promise<WorkStep>): Promise<WorkStep> {
     for (;;) {
       await this.long.unpaused();

@@ -20,7 +20,7 @@ export async function setTrashRetentionMs(db: Queryable, retentionMs: number): P
 
 const HEALING = 'healing';
 
-/** Settings for healing (core/healing.ts). */
+/** The cluster's settings for repair and cleanup (core/healing.ts). */
 export async function healingOf(db: Queryable): Promise<Healing> {
   const [row] = await rows<{ value: string }>(db, sql`select value from pangu.settings where name = ${HEALING}`);
   return healingFrom(row?.value);

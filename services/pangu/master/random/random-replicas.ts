@@ -15,13 +15,13 @@ import { retire } from './retire.ts';
 /**
  * Changes the replicas of a `random` file's chunk. core/random-replicas.ts explains the terms.
  *
- * A write is acknowledged when all replicas in the rows have it, so any complete one is enough. A replica leaves the rows only if a write is about
- * to miss it, if it is damaged, or if there are enough others; never just because its server is away. The steps:
+ * A write is acknowledged when all replicas in the rows have it, so any complete one is enough. A replica leaves the rows only if a write is about to
+ * miss it, if it is damaged, or if there are enough others; never just because its server is down. The steps:
  *
- *   probe    enough of the replicas that stay must answer and be complete. Otherwise a good one could be given up for one that never comes back
- *   raise    one transaction increases the chunk's version and deletes the rows of the others
- *   align    the complete replicas with the highest version get the new one, and refuse delayed writes. The rest are made equal to them first
- *   retire   nobody reads the dropped replicas any more (retire.ts)
+ * 1. Probe: enough of the remaining replicas must answer and be complete, or a good one could be given up for one that never comes back.
+ * 2. Raise: one transaction increases the chunk's version and deletes the rows of the others.
+ * 3. Align: the complete replicas with the highest version get the new one, and refuse delayed writes. The rest are made equal to them first.
+ * 4. Retire: the dropped replicas are made unreadable (retire.ts).
  *
  * A replica may not get the new version, because this master fails or its server is down. It refuses requests until it is aligned: for the next
  * writer, for a copy, after a reader's report, or when its server is back (control/check-returned.ts).
@@ -31,7 +31,7 @@ export interface BumpWish {
   /** The version known to the caller. If it has changed, no replica is dropped. */
   version: number;
   survivors: readonly string[];
-  /** That of the writer that asks; undefined if a master has ensured that nobody writes. */
+  /** The epoch of the calling writer; undefined if a master has ensured that there is no writer. */
   epoch?: number;
   /** The stamp of the writer's last acknowledged write. */
   stamp?: number | undefined;
@@ -49,7 +49,7 @@ export interface Aligned extends Pick<Probed, 'broken' | 'silent'> {
 
 const MISSED = { kind: 'replicaMissed', cause: 'it missed a write' } as const;
 
-/** Errors: ENOENT, ESTALE, EIO (too few complete replicas answer; nothing was changed). */
+/** Keeps only `survivors` and raises the chunk's version. Errors: ENOENT, ESTALE, EIO (too few complete replicas answer; nothing was changed). */
 export async function keepReplicas(context: MasterContext, wish: BumpWish): Promise<Aligned> {
   const before = withStamp(await getRandomChunk(context.db, wish.chunk), wish.stamp);
   assertEpoch(before, wish.epoch);
@@ -93,7 +93,7 @@ async function getRandomChunk(db: Queryable, chunk: string): Promise<RandomRow> 
   return row;
 }
 
-/** Somebody has changed the version, possibly an earlier attempt of this call. Its remaining work must be done before this returns. */
+/** Completes a version change that another call began, possibly an earlier attempt of this one. Its remaining work must be done before returning. */
 async function completeEarlierChange(context: MasterContext, { chunk, stamp }: BumpWish): Promise<Aligned> {
   const aligned = await repairReplicas(context, chunk, stamp);
   const garbage = await rows<{ node: string }>(context.db, sql`select node from pangu.garbage where chunk = ${chunk}`);
@@ -132,8 +132,8 @@ async function raise(tx: Queryable, wish: BumpWish): Promise<{ row: RandomRow; d
 }
 
 /**
- * `before`: the row at the time of the probe. The sources get the version first. From then on no write can be acknowledged until all replicas
- * have it, so none is overwritten by a pull.
+ * Brings the replicas to the row's version. `before`: the row at the time of the probe. The sources get the version first. From then on no write can
+ * be acknowledged until all replicas have it, so none is overwritten by a pull.
  */
 async function align(context: MasterContext, row: RandomRow, { states, broken, silent }: Probed, before: RandomRow): Promise<Aligned> {
   const sources = sourcesOf(states, before);

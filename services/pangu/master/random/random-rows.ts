@@ -34,12 +34,12 @@ export async function findRandomChunk(db: Queryable, chunk: string): Promise<Ran
   return row;
 }
 
-/** A writer knows of acknowledged writes before the tables do. */
+/** Raises the row's stamp to the writer's, because a writer knows of acknowledged writes before the tables do. */
 export function withStamp(row: RandomRow, stamp = 0): RandomRow {
   return { ...row, stamp: Math.max(row.stamp, stamp) };
 }
 
-/** The server that has run longest comes first: a disk can only be put back to a snapshot with a restart. */
+/** A chunk's location for clients. The server that has run longest comes first: a disk can only be rolled back to a snapshot with a restart. */
 export function placeOf(context: MasterContext, { chunk, index, version, stamp, wanted, nodes }: RandomRow): RandomPlace {
   const since = (node: string): number => context.chunkServers.get(node)?.registration ?? Number.MAX_SAFE_INTEGER;
   const ordered = [...nodes].sort().sort((a, b) => since(a) - since(b));

@@ -42,7 +42,7 @@ async function probe(context: MasterContext, node: string, chunk: string, latest
   return 'silent';
 }
 
-/** Gives the row's version to replicas that are known to be complete. They then refuse older versions. @returns those that answered */
+/** Sets the row's version on replicas that are known to be complete. They then refuse older versions. @returns the replicas that answered */
 export async function tellVersion(
   { chunkServers, chunkServerAt, log }: MasterContext,
   { chunk, version, stamp }: RandomRow,

@@ -39,7 +39,7 @@ export async function retire(context: MasterContext, chunk: string, nodes: reado
   if (retired.includes(false)) await placesForgotten(performance.now() - sinceMs);
 }
 
-/** Servers that went missing before any cached location that is still valid was returned: nobody reads there. */
+/** Servers that have been missing for longer than any location is cached, so no client reads from them. */
 async function longMissed(db: Queryable): Promise<string[]> {
   const missed = await rows<{ id: string }>(
     db,
@@ -48,7 +48,7 @@ async function longMissed(db: Queryable): Promise<string[]> {
   return missed.map(({ id }) => id);
 }
 
-/** Waits until locations that were cached at that time have expired. */
+/** Waits until all locations that clients cached `sinceMs` ago have expired. */
 export async function placesForgotten(sinceMs = 0): Promise<void> {
   const waitMs = RANDOM_PLACE_MS * WAIT_SHARE - sinceMs;
   if (waitMs > 0) await delay(waitMs);

@@ -45,10 +45,10 @@ export interface CopyWish {
   seal: boolean;
 }
 
-/** Minimum rate even of a busy disk; determines the timeout of a call. */
+/** Minimum copy rate, even of a busy disk; determines the timeout of a call. */
 const BYTES_PER_MS_MIN = 4 * 1024;
 const COPY_MS_MIN = 15_000;
-/** Time from the end of the copy to its transaction. */
+/** Time allowed between the end of the copy and its transaction. */
 const SETTLE_MS = 15_000;
 const SEAL_TIMEOUT_MS = 10_000;
 /** Each attempt that finds the chunk changed means that another copy has completed. */
@@ -126,8 +126,8 @@ async function readChunk({ db }: MasterContext, id: string): Promise<Chunk | und
 }
 
 /**
- * Every acknowledged byte of an open chunk is on every replica. So once the replica to be moved is sealed, it has everything that was
- * acknowledged. Its writer gets an error at the next append and continues in another chunk.
+ * Seals the replica to be moved of an open chunk. Every acknowledged byte is on every replica, so the sealed one has all of them. The writer gets an
+ * error at its next append and continues in another chunk.
  */
 async function freeze(
   { chunkServers, chunkServerAt, db }: MasterContext,
@@ -157,7 +157,7 @@ async function dropIfEnough(context: MasterContext, { id, state, length, wanted,
   };
   if (state !== 'sealed' || counted.filter(isThere).length < wanted) return false;
   const others = await believed(context, id, counted.filter(isThere));
-  // A replica on a disk that was put back to a snapshot exists, but may be too short.
+  // A replica on a disk that was rolled back to a snapshot exists, but may be too short.
   if (others.length < wanted || (await judgeReplica(context, id, others[0]!, length)).kind !== 'good') return false;
   return inTransaction(db, async (tx) => {
     await tx.execute(sql`select id from pangu.chunks where id = ${id} for update`);
@@ -198,11 +198,9 @@ async function reserve(
 }
 
 /**
- * The chunk may have changed since it was read: another copy may have completed, and put a replica on the same node. So it is checked again under
- * the same lock (invariant 8).
- *
- * @returns the node of the running copy, which may have been started by another call; undefined if that node already has a replica, or has yet to
- * delete one
+ * Records the copy in `copies`. Since the chunk was read, another copy may have put a replica on the same node, so this is checked again under the
+ * chunk's lock (invariant 8).
+ * @returns the node of the running copy, which another call may have started; undefined if that node has a replica, or has yet to delete one
  */
 async function writeDown(tx: Queryable, chunk: string, node: string, ms: number): Promise<string | undefined> {
   await tx.execute(sql`select id from pangu.chunks where id = ${chunk} for update`);
@@ -238,7 +236,7 @@ function whyNoTarget(placement: Placement, bytes: number): string {
   return placement.kind === 'noSpace' ? `no other server has ${bytes} bytes free` : 'no available server can take it';
 }
 
-/** @returns why it failed, if it did */
+/** Tries each source in turn. @returns why the copy failed; undefined if it succeeded */
 async function copyFrom(
   context: MasterContext,
   copy: {
@@ -320,7 +318,7 @@ async function giveUp(tx: Queryable, chunk: string, node: string): Promise<void>
   await discardCopies(tx, sql`chunk = ${chunk} and node = ${node}`);
 }
 
-/** Copies that did not complete in time. */
+/** Turns copies that did not complete in time into garbage. */
 export async function discardLateCopies(tx: Queryable): Promise<void> {
   await discardCopies(tx, sql`until < now()`);
 }

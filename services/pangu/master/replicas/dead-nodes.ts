@@ -9,7 +9,7 @@ export async function deadNodes(db: Queryable): Promise<string[]> {
   return (await rows<{ id: string }>(db, sql`select id from pangu.nodes where dead_at is not null order by id`)).map(({ id }) => id);
 }
 
-/** A node that is back counts at once, also before the tables know. */
+/** The dead nodes, without those that have registered again while the tables still list them as dead. */
 export async function stillDeadNodes({ db, chunkServers }: MasterContext): Promise<string[]> {
   return (await deadNodes(db)).filter((node) => chunkServers.get(node) === undefined);
 }

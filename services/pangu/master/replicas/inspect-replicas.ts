@@ -29,7 +29,7 @@ export interface Inspection {
   reports: Map<string, ReplicaReport[]>;
   /** Servers that did not answer, with the reason. */
   silent: Map<string, string>;
-  /** Servers of a version that has no `inspect`. */
+  /** Servers whose version has no `inspect` method. */
   outdated: string[];
 }
 

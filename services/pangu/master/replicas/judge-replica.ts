@@ -17,8 +17,8 @@ export interface Verdict {
 const KINDS = { BadChecksum: 'bad', BadRange: 'bad', StaleVersion: 'bad', NoChunk: 'missing', DiskFailed: 'out' } as const;
 
 /**
- * Verifies the first `length` bytes of a replica on its server. With 0, only checks that its file exists and belongs to this chunk.
- * `stampMin`: for a chunk of a `random` file.
+ * Verifies the first `length` bytes of a replica on its server. With 0, only checks that its file exists and belongs to this chunk. `stampMin`
+ * applies to a chunk of a `random` file.
  */
 export async function judgeReplica(
   { chunkServers, chunkServerAt, log }: MasterContext,
@@ -41,12 +41,12 @@ export async function judgeReplica(
   }
 }
 
-/** Whether readers certainly cannot use it. */
+/** Whether the replica is known to be unusable. */
 export function isUseless({ kind }: Verdict): boolean {
   return kind !== 'good' && kind !== 'unknown';
 }
 
-/** Returns those nodes whose replica of a sealed chunk has a file now. Check this before another replica is removed because of them. */
+/** Returns the nodes that confirm having a file of this sealed chunk. Check this before relying on them to remove another replica. */
 export async function believed(context: MasterContext, chunk: string, nodes: readonly string[]): Promise<string[]> {
   const verdicts = await Promise.all(nodes.map((node) => judgeReplica(context, chunk, node, 0)));
   return nodes.filter((_, i) => verdicts[i]!.kind === 'good');

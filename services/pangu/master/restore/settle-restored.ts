@@ -10,10 +10,10 @@ import { ACKNOWLEDGED } from '../tree/quotas.ts';
  * Tables that were just loaded from a backup still have the writers and chunk files of the old cluster. This corrects them, for the chunks that
  * `putChunks` writes, before any master starts:
  *
- *   closed files    are unchanged
- *   open files      are closed at the last sync; a log ends with the last record in the backup
- *   hidden files    (mode `w`) are removed: nobody has seen them
- *   old disks       and pending work on them are forgotten, as well as the confirmed generations of all parts of the storage
+ * - Closed files are unchanged.
+ * - Open files are closed at the last sync; a log ends with the last record in the backup.
+ * - Hidden files (mode `w`) are removed, because they were never visible.
+ * - Old disks and pending work on them are forgotten, as are the confirmed generations of all parts of the storage.
  *
  * Executed requests stay recorded, so that repeated work has the same result. Running this twice has the same effect as once.
  */

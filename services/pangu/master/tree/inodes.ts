@@ -31,8 +31,8 @@ export const INODE_COLUMNS = sql.raw(`
   (extract(epoch from i.created_at) * 1000)::float8 as "createdAtMs", (extract(epoch from i.modified_at) * 1000)::float8 as "modifiedAtMs"`);
 
 /**
- * A condition that is always true, but which the planner considers rare. So it expects a single row, and looks up joined rows by key. Without it,
- * a plan that was cached when a table was small would keep scanning the whole table.
+ * A planner hint: a condition that is always true, but which Postgres considers rare. So it expects a single row, and looks up joined rows by key.
+ * Without it, a plan that was cached when a table was small would keep scanning the whole table.
  */
 export function takenForOne(textColumn: string): string {
   return `${textColumn} = ${textColumn} || ''`;
@@ -153,7 +153,7 @@ export function change(db: Database, path: string, statement: (inode: Inode) => 
   });
 }
 
-/** The setting of the nearest directory that has one. */
+/** The chunk size for a new file: the setting of the nearest ancestor directory that has one. */
 export function chunkBytesBelow(above: readonly Inode[]): number {
   return above.findLast(({ type, chunkBytes }) => type === 'directory' && chunkBytes > 0)?.chunkBytes ?? CHUNK_BYTES_DEFAULT;
 }

@@ -3,31 +3,30 @@ import { type Queryable, rows, sqlState } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 
 /**
- * Quotas of directories limit the number and total size of all files below them. The size is logical, without replicas, so a quota does not
- * depend on the number of replicas. Directories do not count.
+ * Quotas of directories limit the number and total size of all files below them. The size is logical, without replicas, so a quota does not depend on
+ * the number of replicas. Directories do not count.
  *
- * Triggers on `inodes` in Postgres do the counting (migration 0006). So every change is counted in its own transaction, no operation can forget
- * it, and a crash cannot cause errors. A trigger goes from the changed directory up to the root, with one lookup by key per level, and updates
- * each quota on the way. If the cluster has no quotas, it stops at once. Exceeding a limit raises an error, which rolls back the transaction.
- * Usage may always decrease, so a limit can be set below the current usage.
+ * Triggers on `inodes` in Postgres do the counting (migration 0006). So every change is counted in its own transaction, no operation can forget it,
+ * and a crash cannot cause errors. A trigger goes from the changed directory up to the root, with one lookup by key per level, and updates each quota
+ * on the way. If the cluster has no quotas, it stops at once. Exceeding a limit raises an error, which rolls back the transaction. Usage may always
+ * decrease, so a limit can be set below the current usage.
  *
  * A file must not be counted for one directory while a directory above it is moved. Two advisory locks prevent this:
  *
- *   tree lock       taken by operations that move a directory, remove one with its content, or set a quota: one at a time
- *   quota lock      shared by transactions that count, from before they lock a row until the commit; exclusive for those of the above that change
- *   which
- *                   quotas apply to some inodes
+ * - The tree lock serialises operations that move a directory, remove one with its content, or set a quota.
+ * - The quota lock is shared by transactions that update usage, from before they lock a row until the commit. It is exclusive for holders of the tree
+ *   lock that change which quotas apply to some inodes.
  *
- * So moving a directory within the same quotas, or without any, only changes one row. If it moves into or out of a quota, all files in it are
- * counted while nobody else counts; below a directory with its own quota, that usage is taken instead.
+ * So moving a directory within the same quotas, or without any, only changes one row. If it moves into or out of a quota, all files in it are counted
+ * under the exclusive lock; below a directory with its own quota, that usage is taken instead.
  *
  * A file counts when it is in the tree. One that is written in mode `w` counts when it appears at its path, in the same transaction in which the
- * replaced file stops counting. The size is the one reported by sync and close. At each new chunk, a writer learns whether everything written so
- * far still fits, so it cannot exceed its quota by much (`assertRoom`).
+ * replaced file stops counting. The size is the one reported by sync and close. At each new chunk, a writer learns whether everything written so far
+ * still fits, so it cannot exceed its quota by much (`assertWithinQuota`).
  *
- * Bytes of logs and random files are acknowledged before masters know them. So their writers reserve space in advance, which counts (reserve.ts).
- * If bytes were acknowledged before a quota was set, they are counted even above the limit (`ACKNOWLEDGED`), because otherwise the file could not
- * be closed.
+ * Bytes of logs and random files are acknowledged before masters know them. So their writers reserve space in advance, which counts (reserve.ts). If
+ * bytes were acknowledged before a quota was set, they are counted even above the limit (`ACKNOWLEDGED`), because otherwise the file could not be
+ * closed.
  */
 const OVER_QUOTA_STATE = 'PQ001';
 
@@ -62,17 +61,17 @@ export async function lockTree(tx: Queryable): Promise<void> {
 }
 
 /**
- * Call it with the tree lock, before any row is locked. If the move changes which quotas apply, it waits for all transactions that count. `to`:
- * null if the directory leaves the tree.
+ * Takes the exclusive quota lock if a move changes which quotas apply. Call it with the tree lock, before any row is locked. `to`: null if the
+ * directory leaves the tree.
  */
 export async function lockMove(tx: Queryable, from: string | null, to: string | null): Promise<void> {
   await tx.execute(sql`select pangu.lock_move(${from}, ${to})`);
 }
 
-/** Join this in a statement for bytes that already exist: the rest of the transaction counts them, but no limit is enforced. */
+/** Join this in a statement that records bytes already acknowledged: the rest of the transaction counts them, but enforces no limit. */
 export const ACKNOWLEDGED = sql.raw(`(select set_config('pangu.acknowledged', 'on', true) as said) acknowledged`);
 
-/** Call it with the tree lock: nobody else counts until this transaction ends. */
+/** Takes the exclusive quota lock, which blocks usage updates of other transactions. Call it with the tree lock. */
 export async function lockQuotas(tx: Queryable): Promise<void> {
   await tx.execute(sql`select pg_advisory_xact_lock(7203683)`);
 }
@@ -91,10 +90,10 @@ export async function someLimitBytes(db: Queryable): Promise<boolean> {
   return (await rows(db, sql`select 1 from pangu.quotas where bytes_max is not null limit 1`)).length > 0;
 }
 
-/** Returns the quota with the least remaining bytes among the directories above. It does not change until the transaction ends. */
+/** Locks the quotas of the directories above until the transaction ends, and returns the one with the fewest remaining bytes. */
 export async function lockTightest(tx: Queryable, directory: string): Promise<{ path: string; max: number; bytes: number } | undefined> {
   if (!(await someLimitBytes(tx))) return undefined;
-  // The same locks as transactions that count, in the same order.
+  // The same locks as in transactions that update usage, in the same order.
   await tx.execute(sql`select pg_advisory_xact_lock_shared(7203683)`);
   const above = await rows<{ path: string; max: number | null; bytes: number }>(
     tx,

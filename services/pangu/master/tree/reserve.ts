@@ -5,10 +5,7 @@ import { growTo } from '../../core/reserve.ts';
 import { type Inode, walk } from './inodes.ts';
 import { lockTightest, overQuota } from './quotas.ts';
 
-/**
- * The directory in which a file counts, and its counted size. A hidden file counts when it appears; the file that it replaces then stops
- * counting.
- */
+/** The directory whose quotas apply to a file, and the size already counted. For a hidden file, that is the size of the file it will replace. */
 export async function countsAt(
   db: Queryable,
   { parent, target, size }: Pick<Inode, 'parent' | 'target' | 'size'>,

@@ -9,8 +9,8 @@ import { lockMove, lockTree } from './quotas.ts';
 import { detach, makeDirectories, move } from './tree.ts';
 
 /**
- * Used instead of `detach`; for a directory, with the tree lock. Files in the trash only count for quotas of the trash's own directories and of
- * the root. A file with the name of a trash directory is moved out of the way.
+ * Moves an inode to the trash; a directory needs the tree lock. Files in the trash only count for quotas of the trash's own directories and of the
+ * root. A file with the name of a trash directory is moved out of the way.
  */
 export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly string[], owner: string, nowMs: number): Promise<void> {
   const places = trashPlaces(owner, nowMs, names, newId());
@@ -21,7 +21,7 @@ export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly s
     return moveToTrash(tx, inode, names, owner, nowMs);
   }
   const free = places.findIndex((place, i) => found[i]!.length <= place.length && found[i]!.at(-1)!.type === 'directory');
-  // The last path has a new id, so something can only exist there if somebody created it on purpose.
+  // The last path has a new id, so it can only exist if a user created it on purpose.
   const chosen = free === -1 ? places.length - 1 : free;
   const place = places[chosen]!;
   // Often another file of the same directory was removed in these ten minutes, so the parent already exists.
@@ -38,8 +38,8 @@ interface Bucket {
 }
 
 /**
- * Removes what was moved to the trash before `beforeMs` from the tree, for one user or for all. The garbage loop deletes it afterwards. @returns
- * the number of removed time directories
+ * Detaches everything that was moved to the trash before `beforeMs`, for one user or for all. The garbage loop deletes it afterwards. @returns the
+ * number of removed time directories
  */
 export async function emptyTrash(context: MasterContext, { user, beforeMs }: { user?: string; beforeMs: number }): Promise<number> {
   const { db } = context;
@@ -57,7 +57,7 @@ export async function emptyTrash(context: MasterContext, { user, beforeMs }: { u
     const gone = await inTransaction(db, async (tx) => {
       await lockTree(tx);
       const bucket = (await walk(tx, [[TRASH_NAME, of, name]]))[0]![3];
-      if (bucket?.id !== id) return undefined; // another master has removed it, or somebody has moved it out
+      if (bucket?.id !== id) return undefined; // another master has removed it, or a user has moved it out
       await lockMove(tx, bucket.parent, null);
       await detach(tx, bucket);
       return bucket;
