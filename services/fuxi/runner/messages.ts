@@ -7,7 +7,7 @@ export interface AttemptOrder
   extends Pick<BatchRequest, 'job' | 'task' | 'resources' | 'program' | 'input' | 'sideInputs' | 'output' | 'variables'> {
   instance: number;
   attempt: number;
-  /** What was unpacked in the working directory: the task's package, or the files that were sent with the job. */
+  /** What was unpacked in the working directory: the task's package, or the files that were uploaded with the job. */
   unpacked?: 'package' | 'sent';
   /** The image in which the command runs. */
   image?: ImageOfTask;
@@ -38,20 +38,20 @@ export type RunnerMessage =
   | { kind: 'ready' }
   /** Sent about every half second while an attempt runs. */
   | { kind: 'progress'; bytesIn: number; recordsIn: number }
-  /** `isTidy`: the next attempt finds the same files as this one. `isSpent`: it must run no other task. */
+  /** `isTidy`: the working directory was restored for the next attempt. `isSpent`: the runner must not run another task. */
   | { kind: 'result'; result: AttemptResult; isTidy?: boolean; isSpent?: boolean }
-  /** In place of a result: the attempt needs a runner that has run no other task. */
+  /** Sent instead of a result if the attempt needs a runner that has run no other task. */
   | { kind: 'unfit' };
 
 /** An image that was unpacked on this node. */
 export interface ImageOfTask {
   /** The directory of its root file system. */
   root: string;
-  /** The variables that it sets, such as `PATH=/usr/bin`. */
+  /** The image's environment variables, such as `PATH=/usr/bin`. */
   environment: string[];
 }
 
-/** Programs run as this user. `hasNamespaces`: commands also have their own /tmp and see only their own processes. */
+/** Sandbox settings. Programs run as `uid`. `hasNamespaces`: commands also have their own /tmp and see only their own processes. */
 export interface RunnerFence {
   uid: number;
   hasNamespaces: boolean;
@@ -65,7 +65,7 @@ export interface RunnerEnvironment {
   node: string;
   /** Kuafu addresses of the Nuwa servers. */
   nuwa: string[];
-  /** The machine's certificate and key, if the cluster uses TLS. */
+  /** The host's certificate and key, if the cluster uses TLS. */
   tls?: SecurityConfig['tls'];
   /** Directories with programs that do not belong to a package. */
   programs: string[];
@@ -73,6 +73,7 @@ export interface RunnerEnvironment {
   sharedDirectories: readonly string[];
   /** The container's own directory: `work/` (working directory), `scratch/` (spills), `tmp/`, `programs/` (fetched from Pangu). */
   directory: string;
+  /** Set if programs run in a sandbox. */
   fence?: RunnerFence;
 }
 

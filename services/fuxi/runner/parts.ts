@@ -13,7 +13,7 @@ import type { Starter } from './starter.ts';
 /** Services that the runner reuses for all its attempts. */
 export interface RunnerServices {
   history: RunnerHistory;
-  /** @default Node starts commands */
+  /** A faster way to start commands. @default Node spawns them directly */
   starter?: Starter;
   /** The program of the task, once it is loaded. */
   module?: LoadedProgram;
@@ -23,6 +23,7 @@ export interface RunnerServices {
   /** `TMPDIR` for programs. */
   tmpDirectory: string;
   places: ProgramPlaces;
+  /** Set if programs run in a sandbox. */
   fence?: RunnerFence;
   /** Directories outside Pangu whose files jobs may use. */
   sharedDirectories: readonly string[];

@@ -32,7 +32,8 @@ export interface CommandOptions {
   input: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | undefined;
   onOutput: (bytes: Buffer) => Promise<void> | void;
   log: AttemptLog;
-  /** Set if the command runs in a sandbox. */ fence?: RunnerFence & Omit<FencedPlace, 'workDirectory'>;
+  /** Set if the command runs in a sandbox. */
+  fence?: RunnerFence & Omit<FencedPlace, 'workDirectory'>;
   /** Not used inside a sandbox. */
   starter?: Starter | undefined;
 }
