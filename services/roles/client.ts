@@ -9,37 +9,37 @@ import { joinCluster } from '../nuwa/client.ts';
 import type { NuwaClient, Registration, ServiceInfo } from '../nuwa/contract.ts';
 import type { PanguClient } from '../pangu/contract.ts';
 
-/** What a role works with. All of it is closed when the role stops. */
+/** The clients and resources that a role can use. All are closed when the role stops. */
 export interface RoleParts {
-  /** Of this process, among those with the same role. */
+  /** Id of this process among the instances of its role. */
   instance: string;
   nuwa: NuwaClient;
   kuafu: KuafuClient;
   openDatabase(options?: { connectionsMax?: number }): Promise<Database>;
   openPangu(): Promise<PanguClient>;
-  /** Closes something when the role stops, before everything that was opened earlier. */
+  /** Registers a cleanup function. They run in reverse order when the role stops. */
   closing(close: () => unknown): void;
 }
 
 export interface PreparedRole<More extends object> {
   implementations: readonly Implementation[];
-  /** What others read in Nuwa, besides address, node and process. `own`: the role registers by itself. */
+  /** Registration data in Nuwa, in addition to address, node and pid. `own`: the role registers itself. */
   registration?: Partial<ServiceInfo> | 'own';
-  /** Called when the role answers calls and is registered. Starts its background work. @returns what the caller gets besides `RunningRole` */
+  /** Starts background work, once the role serves calls and is registered. @returns extra fields for the `RunningRole` */
   begin?(running: { address: string; registration: Registration | undefined }): More | Promise<More>;
 }
 
 export interface RunRoleOptions {
-  /** The name under which others find the role in Nuwa. */
+  /** The service name under which the role is registered in Nuwa. */
   service: string;
-  /** @default a new one */
+  /** Instance id. @default a random id */
   instance?: string;
   log: Logger;
 }
 
 /**
- * Runs a role: joins the cluster, lets `prepare` open what the role needs, answers calls, and registers. Stopping goes the other way, and so does a start that
- * fails half way.
+ * Runs a role: joins the cluster, lets `prepare` open what the role needs, serves calls, and registers. Stopping, or a failure during the start,
+ * undoes these steps in reverse order.
  */
 export async function runRole<More extends object = object>(
   config: RoleConfig,
@@ -57,7 +57,7 @@ export async function runRole<More extends object = object>(
       nuwa,
       kuafu,
       closing,
-      // Loaded here, because most roles have no tables, and some no files.
+      // Imported lazily, because most roles don't use Postgres, and some don't use Pangu.
       async openDatabase(options) {
         if (!config.databaseUrl) throw new Error(`role ${service} needs databaseUrl`);
         const database = (await import('../base/database.ts')).openDatabase(config.databaseUrl, options);

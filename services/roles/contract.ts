@@ -8,50 +8,49 @@ import type { Capability } from '../zhongkui/contract.ts';
 
 export interface Role {
   name: string;
-  /** What it does, for people. */
+  /** Short description for help texts and the manual. */
   about: string;
-  /** Which other parts of a cluster it needs. */
   needs: RoleNeeds;
   /**
-   * When it stops, if a whole cluster does: `work` first, since it uses all others, then `storage`, then `coordination`. Within such a group, roles stop in
+   * Shutdown group. A cluster stops `work` first, since it uses all other roles, then `storage`, then `coordination`. Within a group, roles stop in
    * reverse order of their start.
    */
   stops: 'work' | 'storage' | 'coordination';
-  /** A cluster runs it only on request. */
+  /** A cluster runs this role only on request. */
   isOptional?: true;
-  /** The scheme of the resources that it guards, such as `oss` for `oss://<cluster>/…`. The administrator has all rights on them. */
+  /** The URI scheme of the resources that the role protects, such as `oss` for `oss://<cluster>/…`. The administrator may do anything there. */
   guards?: string;
-  /** What it may do, besides reading revocations and being found in Nuwa, as every role may. */
+  /** The role's permissions, besides reading revocations and registering in Nuwa, which every role may do. */
   rights?: Rights;
-  /** Its own settings. `start` gets their values in `RoleConfig.settings`. */
+  /** The role's own settings. `start` gets their values in `RoleConfig.settings`. */
   settings?: Readonly<Record<string, Setting>>;
-  /** Where clients outside of the cluster reach it. */
+  /** The role's listener for clients outside the cluster. */
   endpoint?: Endpoint;
   /** Loads the code. A process only loads the roles that it runs. */
   load(): Promise<StartRole>;
 }
 
 export interface RoleNeeds {
-  /** It belongs to a node. */
+  /** The role belongs to a node. */
   node?: true;
-  /** It has tables in Postgres. */
+  /** The role has tables in Postgres. */
   database?: true;
   temporal?: true;
-  /** It finds other services through Nuwa, or is found there. */
+  /** The role discovers other services through Nuwa, or registers there. */
   nuwa?: true;
 }
 
-/** `at('pangu')` is the resource of all files of the cluster. */
+/** Builds a role's capabilities. `at` makes resource names: `at('pangu')` covers all files of the cluster. */
 export type Rights = (at: (scheme: string, path?: string) => string) => Capability[];
 
 export interface Setting<Schema extends z.ZodType = z.ZodType> {
-  /** Of `feitian run`, such as `--oss-region <name>`. */
+  /** The flag of `feitian run`, such as `--oss-region <name>`. */
   flag: string;
   variable: string;
   about: string;
-  /** Reads the text of the flag or the variable. Its default is the setting's default. */
+  /** Parses the text of the flag or the variable. The schema's default is the setting's default. */
   schema: Schema;
-  /** The flag can be given several times. In the variable, commas are between the values. */
+  /** The flag can be given several times. In the variable, values are separated by commas. */
   repeats?: true;
 }
 
@@ -68,22 +67,22 @@ export type SettingsOf<Settings extends Readonly<Record<string, Setting>>> = {
 export interface Endpoint {
   /** The flag without its dashes. */
   flag: string;
-  /** What answers there, and to whom, as in "port of object storage, for S3 clients". */
+  /** Names of the service and its clients for help texts, as in "port of object storage, for S3 clients". */
   name: string;
   clients: string;
-  /** It can have a certificate and a key of its own, such as `--oss-certificate` and `--oss-key`. */
+  /** The endpoint can have its own TLS certificate and key, such as `--oss-certificate` and `--oss-key`. */
   tls?: true;
-  /** The port in a container. */
+  /** The port that is used when the role runs in a container. */
   port: number;
-  /** How the cluster presents the address. @default not at all */
+  /** How a cluster displays and records the address. @default not at all */
   shown?: {
-    /** In the list that `feitian up` and `feitian status` print. */
+    /** Label in the output of `feitian up` and `feitian status`. */
     label: string;
-    /** Its name in `cluster.json`. */
+    /** Key in `cluster.json`. */
     key: string;
-    /** What stands there. */
+    /** Builds the value for `cluster.json`. */
     entry(address: string): object;
-    /** The same, for people. */
+    /** Formats that value for display. */
     text(entry: never): string;
   };
 }

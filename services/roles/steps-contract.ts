@@ -1,4 +1,4 @@
-/** Long work that a role does a step at a time, for a workflow. base/stepped-state.ts describes the fields. */
+/** Schemas for long-running work that a role does in steps for a workflow. base/stepped-state.ts describes the fields. */
 import { z } from 'zod';
 
 export const workStepSchema = z.object({

@@ -18,7 +18,7 @@ import { backfillProblems } from '../../services/fuxi/core/start-checks.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
 
-/** How many failed jobs a message names. */
+/** Maximum number of failed jobs listed in a message. */
 const NAMED_MAX = 20;
 
 export async function fuxiBackfill(document: unknown): Promise<BackfillProgress> {
@@ -42,7 +42,7 @@ export async function fuxiBackfill(document: unknown): Promise<BackfillProgress>
       show();
       await executeChild('fuxiJob', {
         workflowId,
-        // A run for a past date can't be late.
+        // Drop `due`: a deadline makes no sense for a past date.
         args: [{ ...job, date, due: undefined }],
         memo: workflowInfo().memo ?? {},
         parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,

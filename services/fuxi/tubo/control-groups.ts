@@ -1,8 +1,9 @@
 /**
- * Inside a fence, the kernel limits what each container uses, where Tubo may make control groups (cgroup v2). Elsewhere, watch-use.ts ends what uses too much.
+ * With a sandbox, the kernel limits each container's resources if Tubo can create cgroups (v2). Otherwise watch-use.ts kills containers that use too
+ * much.
  *
- * The groups of the containers are below Tubo's own group. Only a group without processes can share its limits among groups below it, so Tubo and all others
- * that run in its group move into one of these, `rest`.
+ * The containers' cgroups are children of Tubo's own. Only a cgroup without processes can enable controllers for its children, so Tubo and all other
+ * processes in its cgroup move into a child named `rest`.
  */
 import { readFileSync } from 'node:fs';
 import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises';
@@ -12,26 +13,26 @@ import type { Resources } from '../contract.ts';
 import { PROCESSES_MAX, RUNNER_MIB } from './watch-use.ts';
 
 const CONTAINER = 'container-';
-/** The period of the processor quota in microseconds. */
+/** The period of the CPU quota in microseconds. */
 const PERIOD = 100_000;
-/** A group goes a moment after its last process. */
+/** Removal is retried, because a cgroup stays busy briefly after its last process has exited. */
 const REMOVE_TRIES = 20;
 const REMOVE_AGAIN_MS = 50;
 
 export interface ControlGroup {
   limit(resources: Pick<Resources, 'cpu' | 'memoryMiB'>): Promise<void>;
-  /** Why the kernel has killed its processes, if it has. */
+  /** Explains an OOM kill of the cgroup's processes, if there was one. */
   whyKilled(): string | undefined;
   /** Call when its processes have been killed. */
   remove(): Promise<void>;
 }
 
 export interface ControlGroups {
-  /** A group with this process and all that it starts from now on. */
+  /** Creates a cgroup for this process and its future children. */
   create(pid: number): Promise<ControlGroup>;
 }
 
-/** `own`: the directory of Tubo's group. @returns undefined if the system has no groups that Tubo may make */
+/** `own`: the directory of Tubo's cgroup. @returns undefined if Tubo can't create cgroups on this system */
 export async function openControlGroups(own?: string): Promise<ControlGroups | undefined> {
   try {
     const directory = own ?? (await ownGroup());
@@ -49,7 +50,7 @@ export async function openControlGroups(own?: string): Promise<ControlGroups | u
 async function ownGroup(): Promise<string> {
   const path = /^0::(.*)$/m.exec(await readFile('/proc/self/cgroup', 'utf8'))![1]!;
   const mount = /^\S+ \S+ \S+ \/ (\S+) .* - cgroup2 /m.exec(await readFile('/proc/self/mountinfo', 'utf8'))![1]!;
-  // Another Tubo, or an earlier one, has moved this process or its parent there.
+  // Use the parent if another or an earlier Tubo has already moved this process into the leaf.
   return join(mount, basename(path) === LEAF_GROUP ? dirname(path) : path);
 }
 
@@ -58,7 +59,7 @@ async function createGroup(directory: string, pid: number): Promise<ControlGroup
   const set = (name: string, value: string | number) => writeFile(join(directory, name), `${value}`);
   await set('memory.oom.group', 1);
   await set('memory.swap.max', 0).catch(() => {}); // the kernel may have no swap
-  // Above the number at which watch-use.ts ends a program, so that the reason is told.
+  // Higher than the limit of watch-use.ts, which then triggers first and can report the reason.
   await set('pids.max', PROCESSES_MAX + 100);
   await set('cgroup.procs', pid);
   let grantMiB = 0;

@@ -1,6 +1,6 @@
 /**
- * With `--fence`, the programs of each container run as a user of their own. So they can't read the keys and files of the cluster or of other programs, and can't
- * send them signals. Where the system allows it, commands also have their own /tmp and see only their own processes.
+ * The sandbox of a node. With `--fence`, the programs of each container run as a separate user, so they can't read the keys and files of the cluster
+ * or of other programs, or send them signals. Where the system allows it, commands also have their own /tmp and see only their own processes.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -16,13 +16,13 @@ import { areUsed, possibleUsers } from './free-users.ts';
 export interface Fence {
   /** Whether commands can run in an image, and without network. */
   readonly hasNamespaces: boolean;
-  /** Returns the fence of a new container. `taken`: the users of the others. */
+  /** Allocates the sandbox of a new container. `taken`: the uids of the other containers. */
   next(taken: ReadonlySet<number>): RunnerFence;
   /** Call when no container is left. */
   close(): Promise<void>;
 }
 
-/** `paths`: what programs and their processes read. Errors: the reason why programs can't be fenced in here. */
+/** Sets up the sandbox, or throws an error that says why it is unavailable. `paths`: directories that programs must be able to read. */
 export async function openFence(dataDir: string, paths: readonly string[] = []): Promise<Fence> {
   if (process.platform !== 'linux') throw new Error('--fence works on Linux only');
   if (process.getuid?.() !== 0) throw new Error('--fence needs Tubo to run as root, because only root can start programs as other users');
@@ -32,7 +32,7 @@ export async function openFence(dataDir: string, paths: readonly string[] = []):
       throw new Error(`--fence needs directories that other users can reach, but ${closed} is closed to them, and ${path} is in it`);
   }
   const hasNamespaces = await promisify(execFile)(NAMESPACES[0]!, [...NAMESPACES.slice(1), 'setpriv', '--clear-groups', 'true']).then(
-    // A /tmp of their own would hide the directories of the programs.
+    // A private /tmp would hide the containers' directories if they are below /tmp.
     () => !dataDir.startsWith('/tmp/'),
     () => false,
   );
@@ -54,13 +54,13 @@ export async function openFence(dataDir: string, paths: readonly string[] = []):
   };
 }
 
-/** Ends all processes of a user at once, so that none can start another meanwhile. */
+/** Kills all processes of a user at once, so that none can fork meanwhile. */
 export async function killUser(uid: number): Promise<void> {
-  // It kills all that it may, so it must never be root. It fails if there are no processes.
+  // `kill -1` hits every process that the caller may signal, so check the uid: it must never be root. Fails if there are none.
   await promisify(execFile)('sh', ['-c', '[ "$(id -u)" = "$1" ] && kill -9 -1', 'sh', `${uid}`], { uid, gid: uid }).catch(() => {});
 }
 
-/** The first directory on the way that others can't enter. */
+/** Returns the first directory along the path that other users can't enter. */
 async function closedPart(path: string): Promise<string | undefined> {
   const above = dirname(path);
   const closed = above === path ? undefined : await closedPart(above);
@@ -69,7 +69,7 @@ async function closedPart(path: string): Promise<string | undefined> {
   return mode & 0o001 ? undefined : path;
 }
 
-/** Errors: why the command of this task can't be separated from its node as the task asks. */
+/** Throws if the task needs an image or network isolation, and this node's sandbox can't provide it. */
 export function assertCanSeparate({ image, network }: BatchRequest, fence: RunnerFence | undefined): void {
   const wanted = image !== undefined ? '"image"' : network === false ? '"network": false' : undefined;
   if (wanted === undefined || fence?.hasNamespaces) return;
@@ -79,13 +79,13 @@ export function assertCanSeparate({ image, network }: BatchRequest, fence: Runne
   throw new FuxiError('ProgramFailed', `${wanted} of a task needs a node with a fence, and ${missing}`);
 }
 
-/** Makes a directory in which all users can make files, and none can change those of others. */
+/** Creates a world-writable directory with the sticky bit, like /tmp. */
 export async function makeOpenDirectory(path: string): Promise<void> {
   await mkdir(path, { recursive: true });
   await chmod(path, 0o1777);
 }
 
-/** Gives everything in a directory to a user. Links are not followed. */
+/** Recursively changes the owner of a directory. Symbolic links are not followed. */
 export async function giveTo(uid: number, path: string): Promise<void> {
   const found = await lstat(path);
   if (found.isSymbolicLink()) return;
@@ -94,8 +94,8 @@ export async function giveTo(uid: number, path: string): Promise<void> {
 }
 
 /**
- * Several Tubos can run on one machine, such as the nodes of a local cluster. Each claims a part of the users, because it kills what runs as one of its users. The
- * claim is a lock, so it ends with the process of the Tubo.
+ * Number of uids that one Tubo claims. Several Tubos can run on one host, as in a local cluster, and each needs its own range, because it kills all
+ * processes of its uids. The claim is a lock that ends with the Tubo's process.
  */
 export const USERS_OF_A_NODE = 256;
 
@@ -104,12 +104,12 @@ export interface ClaimedUsers {
   release(): Promise<void>;
 }
 
-/** @returns undefined if others use all users. */
+/** Claims a free range of uids. @returns undefined if all ranges are in use. */
 export async function claimUsers(directory = '/run/feitian-users', isTaken = areUsed): Promise<ClaimedUsers | undefined> {
   await mkdir(directory, { recursive: true });
   for (const first of await possibleUsers(USERS_OF_A_NODE)) {
     const file = join(directory, `${first}.json`);
-    // If a Tubo was killed, its claim is still there, and what runs as these users was started by it.
+    // Skip the check for a stale claim: any processes with these uids were started by the killed Tubo that left it.
     if (!existsSync(file) && (await isTaken({ first, count: USERS_OF_A_NODE }))) continue;
     if ((await acquireLock(file)).acquired) return { first, release: () => rm(file, { force: true }) };
   }

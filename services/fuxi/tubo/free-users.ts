@@ -1,8 +1,8 @@
 /**
- * Finds ids for users of a fence. Tubo kills all processes of such a user, so nobody else on the machine may use the same ids, also not for groups.
+ * Finds unused uids for sandboxes. Tubo kills all processes of such a user, so nothing else on the host may use the same ids, as uids or gids.
  *
- * Which ranges are free is described in systemd's "Users, Groups, UIDs and GIDs on systemd Systems". They are checked nevertheless, because a directory service
- * or an administrator can give out any id.
+ * The free ranges are taken from systemd's "Users, Groups, UIDs and GIDs on systemd Systems". They are still checked, because a directory service or
+ * an administrator can assign any id.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -14,14 +14,14 @@ export interface IdRange {
   count: number;
 }
 
-/** Above the ids of 16 bits, and below 100,000, where `useradd` begins to give ranges to people for their containers. */
+/** Above the 16-bit ids, and below 100,000, where `useradd` starts to assign subordinate id ranges. */
 const FREE: IdRange = { first: 65_536, count: 34_304 };
-/** The ids for a Tubo in a container that has only ids of 16 bits. */
+/** The fallback for a Tubo in a container that has only 16-bit ids. */
 const FREE_16_BITS: IdRange = { first: 60_928, count: 256 };
-/** systemd gives these to services with `DynamicUser`. */
+/** systemd assigns these ids to services with `DynamicUser`. */
 const OF_SYSTEMD: IdRange = { first: 61_184, count: 4_096 };
 
-/** The first ids of all ranges of this length from which to choose, the best ones first. */
+/** The first id of each candidate range of `count` ids, in order of preference. */
 export async function possibleUsers(count: number): Promise<number[]> {
   const mapped = await Promise.all(['uid_map', 'gid_map'].map(mappedIds));
   const ranges = existsSync('/run/systemd/system') ? [FREE, FREE_16_BITS] : [FREE, FREE_16_BITS, OF_SYSTEMD];
@@ -30,7 +30,7 @@ export async function possibleUsers(count: number): Promise<number[]> {
     .filter((first) => mapped.every((ids) => ids.some((range) => first >= range.first && first + count <= range.first + range.count)));
 }
 
-/** The ids that exist in this user namespace: lines of the first id, the one outside, and the number of ids. */
+/** The ids that are mapped in this user namespace. Each line has the first id inside, the first id outside, and a count. */
 async function mappedIds(map: string): Promise<IdRange[]> {
   const text = await readFile(`/proc/self/${map}`, 'utf8').catch(() => `0 0 ${2 ** 32}`); // a system without user namespaces
   return text
@@ -40,7 +40,7 @@ async function mappedIds(map: string): Promise<IdRange[]> {
     .map(([first, , count]) => ({ first: first!, count: count! }));
 }
 
-/** Whether somebody else uses one of these ids. */
+/** Whether any id in the range belongs to an account, a running process or a subordinate id range. */
 export async function areUsed(range: IdRange): Promise<boolean> {
   const found = await Promise.all([namedIds('passwd', range), namedIds('group', range), idsOfProcesses()]);
   if (found.flat().some((id) => id >= range.first && id < range.first + range.count)) return true;
@@ -48,7 +48,7 @@ export async function areUsed(range: IdRange): Promise<boolean> {
   return given.some(({ first, count }) => first < range.first + range.count && first + count > range.first);
 }
 
-/** Returns the ids that have a name, also those of directory services such as LDAP. Each entry is `name:password:id:…`. */
+/** Returns the ids that have an account, including those in directory services such as LDAP. Each entry is `name:password:id:…`. */
 async function namedIds(database: 'passwd' | 'group', { first, count }: IdRange): Promise<number[]> {
   const ids = Array.from({ length: count }, (_, i) => `${first + i}`);
   const entries = await promisify(execFile)('getent', [database, ...ids], { timeout: LOOKUP_MS_MAX }).then(
@@ -67,11 +67,11 @@ const NOT_ALL_FOUND = 2;
 
 async function idsOfProcesses(): Promise<number[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
-  const all = await Promise.all(pids.map((pid) => readFile(`/proc/${pid}/status`, 'utf8').catch(() => ''))); // it has ended
+  const all = await Promise.all(pids.map((pid) => readFile(`/proc/${pid}/status`, 'utf8').catch(() => ''))); // the process has exited
   return all.flatMap((status) => [...status.matchAll(/^[UG]id:(.*)$/gm)].flatMap(([, ids]) => ids!.trim().split(/\s+/).map(Number)));
 }
 
-/** Ranges that people have for their containers, as lines of `name:first:count`. */
+/** Parses the subordinate id ranges in /etc/subuid or /etc/subgid: lines of `name:first:count`. */
 async function givenRanges(path: string): Promise<IdRange[]> {
   const text = await readFile(path, 'utf8').catch(() => '');
   return text

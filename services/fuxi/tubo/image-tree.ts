@@ -1,6 +1,6 @@
 /**
- * Writes the tars of an image into one directory, the later over the earlier. A root file system is full of links to absolute paths, so links can't be refused as in a
- * package. Instead each path is resolved as a process would do it whose root is that directory, and so it never leads outside.
+ * Extracts the layers of an image into one directory, later ones over earlier ones. A root file system is full of absolute symlinks, so links can't
+ * be rejected as in a package. Instead each path is resolved as if chrooted into that directory, so it never escapes.
  */
 import { createReadStream } from 'node:fs';
 import { chmod, lchown, link, lstat, mkdir, open, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
@@ -8,15 +8,15 @@ import { basename, dirname, join, posix } from 'node:path';
 import { Parser, type ReadEntry } from 'tar';
 import { modeInImage, whiteoutOf } from '../core/image-layer.ts';
 
-/** Images for machine learning have some 100,000 files and 10 GiB. Larger ones are a mistake, or meant to fill the disk. */
+/** Machine learning images have around 100,000 files and 10 GiB. Much larger ones are a mistake, or meant to fill the disk. */
 export const IMAGE_LIMITS = { entries: 1_000_000, bytes: 32 * 2 ** 30 };
-/** Most of the time goes into waiting for the system, so some files are written at the same time, if they are small. */
+/** Extraction mostly waits for system calls, so small files are written concurrently. */
 const [SMALL_BYTES, SMALL_FILES] = [2 ** 20, 16];
-/** The number of links that are followed, as in Linux. */
+/** Maximum number of symlinks followed in one path, as in Linux. */
 const LINKS_MAX = 40;
 
 export interface TreeOptions {
-  /** Keeps owners and all bits of modes, as a whole system needs them. This needs root. @default false: every user can read everything */
+  /** Preserves owners and all mode bits, as a full system needs. Requires root. @default false: every user can read everything */
   keepsOwners?: boolean;
 }
 
@@ -26,9 +26,9 @@ export class ImageTree {
   readonly #keepsOwners: boolean;
   #entries = 0;
   #bytes = 0;
-  /** What the present tar has written. The rest is of earlier ones. */
+  /** Paths written by the current layer. All other files come from earlier layers. */
   #own = new Set<string>();
-  /** The directory of the last entry, since most entries lie beside the one before. */
+  /** The resolved directory of the last entry, cached because consecutive entries usually share it. */
   #last: { named: string; path: string } | undefined;
 
   /** Small files that are being written, by path. */
@@ -52,7 +52,7 @@ export class ImageTree {
         stream.destroy();
         reject(error);
       };
-      // `#write` limits the size. Zeros are compressed by more than a thousand to one.
+      // No limit on the ratio, because zeros compress by more than 1,000 to 1. `#write` limits the total size.
       const parser = new Parser({ strict: true, maxDecompressionRatio: Number.POSITIVE_INFINITY });
       parser.on('entry', (entry: ReadEntry) => {
         written = written.then(() => this.#write(entry));
@@ -70,7 +70,7 @@ export class ImageTree {
     await this.#settle();
   }
 
-  /** The path outside of what a process in the image knows by this name. */
+  /** Resolves a path inside the image to its path on the host, following symlinks within the image. */
   async resolve(name: string): Promise<string> {
     let inside: string[] = [];
     const next = name.split('/');
@@ -92,7 +92,7 @@ export class ImageTree {
     return join(this.#root, ...inside);
   }
 
-  /** Makes a directory that is no link, whatever was there. */
+  /** Ensures that `name` is a real directory, replacing any file or symlink. */
   async makeDirectory(name: string, mode: number): Promise<void> {
     const path = await this.#place(name);
     if (!(await lstat(path).catch(() => undefined))?.isDirectory()) {
@@ -102,7 +102,7 @@ export class ImageTree {
     await chmod(path, mode);
   }
 
-  /** Makes an empty file, unless there is one. */
+  /** Creates an empty file, unless a regular file exists. */
   async makeFile(name: string): Promise<void> {
     const path = await this.#place(name);
     if ((await lstat(path).catch(() => undefined))?.isFile()) return;
@@ -132,7 +132,7 @@ export class ImageTree {
       await symlink(linkpath, path);
       await this.#setOwner(path, entry);
     } else if (type === 'Link') await link(await this.#place(posix.join('/', linkpath)), await this.#free(name));
-    // Devices and pipes are left out: the program gets those of the node.
+    // Devices and FIFOs are skipped: the program gets the node's /dev.
     entry.resume();
   }
 
@@ -149,10 +149,10 @@ export class ImageTree {
     await using handle = await open(path, 'wx');
 
     await writeFile(handle, content);
-    // The owner comes first, because a change of it clears the setuid bit.
+    // Set the owner first, because chown clears the setuid bit.
     await this.#setOwner(path, entry);
     await handle.chmod(this.#modeOf(entry));
-    // Python uses a compiled file only if the time of its source is the same.
+    // Keep the mtime, because Python uses a .pyc file only if its source's mtime is unchanged.
     if (entry.mtime) await handle.utimes(entry.mtime, entry.mtime);
   }
 
@@ -170,7 +170,7 @@ export class ImageTree {
     for (const end of ended) if (end.status === 'rejected') throw end.reason;
   }
 
-  /** Where an entry of this name belongs. Only its last part can be a link. */
+  /** Returns the host path for an entry, creating its parent directories. Only the last component can still be a symlink. */
   async #place(name: string): Promise<string> {
     const named = dirname(name);
     if (this.#last?.named !== named) {
@@ -190,7 +190,7 @@ export class ImageTree {
     return path;
   }
 
-  /** Removes from a directory what earlier tars have written there: everything, or only this name. */
+  /** Applies a whiteout: removes what earlier layers wrote in a directory, either everything or only the entry `only`. */
   async #hide(directory: string, only?: string): Promise<void> {
     for (const found of await readdir(directory, { withFileTypes: true })) {
       if (only !== undefined && found.name !== only) continue;

@@ -33,7 +33,7 @@ export class Packages {
     await unpacking('package', path, extract({ file, cwd: into, strict: true, preserveOwner: false }));
   }
 
-  /** Programs of several jobs can run in it at the same time, and none may change it. */
+  /** Returns the unpacked image, which is shared read-only by the programs of all jobs. */
   async image(path: string): Promise<ImageOfTask> {
     return openImage(await this.#local('image', path));
   }
@@ -85,7 +85,7 @@ async function unpacking(kind: Kind, path: string, done: Promise<void>): Promise
   try {
     await done;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOSPC') throw storageFailure(error, `unpack ${path} on this machine`);
+    if ((error as NodeJS.ErrnoException).code === 'ENOSPC') throw storageFailure(error, `unpack ${path} on this host`);
     throw new FuxiError('ProgramNotFound', `the ${kind} ${path} cannot be unpacked: ${messageOf(error)}`, { cause: error });
   }
 }

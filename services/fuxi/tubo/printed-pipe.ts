@@ -1,4 +1,4 @@
-/** The pipe of a runner's standard output and standard error, as Tubo has it (see runner/printed.ts). */
+/** Tubo's side of the pipe for a runner's stdout and stderr (see runner/printed.ts). */
 import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { chown, type FileHandle, mkdir, open, readdir, stat } from 'node:fs/promises';
@@ -9,9 +9,9 @@ import { endPartsDirectory } from '../runner/attempt-log.ts';
 const READ_BYTES = 64 * 1024;
 
 export class PrintedPipe {
-  /** The end that the runner gets as standard output and standard error. */
+  /** The write end, which the runner gets as stdout and stderr. */
   readonly input: FileHandle;
-  /** The end that the runner gets as `PRINTED_FD`. */
+  /** The read end, which the runner gets as `PRINTED_FD`. */
   readonly output: FileHandle;
 
   private constructor(input: FileHandle, output: FileHandle) {
@@ -21,16 +21,16 @@ export class PrintedPipe {
 
   static async create(path: string): Promise<PrintedPipe> {
     await promisify(execFile)('mkfifo', ['-m', '600', path]);
-    // Scripts open it again as /dev/stderr, inside a fence as the user who has the directory.
+    // Scripts reopen the pipe as /dev/stderr. In a sandbox they run as the directory's owner, so that user must own it.
     const { uid, gid } = await stat(dirname(path));
     await chown(path, uid, gid);
     const output = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
     return new PrintedPipe(await open(path, 'w'), output);
   }
 
-  /** @returns the next part of what the runner has not read; empty if there is nothing */
+  /** @returns the next bytes that the runner has not read itself; empty if there are none */
   async read(): Promise<Buffer> {
-    // It fails when the pipe is empty.
+    // A non-blocking read fails if the pipe is empty.
     const next = await this.output.read(Buffer.allocUnsafe(READ_BYTES), 0, READ_BYTES, null).catch(() => undefined);
     return next ? next.buffer.subarray(0, next.bytesRead) : Buffer.alloc(0);
   }
@@ -40,7 +40,7 @@ export class PrintedPipe {
   }
 }
 
-/** Adds what a runner did not read to the log of its attempt. */
+/** Appends output that the runner did not read from its pipe to the attempt's log. */
 export async function addToLog(logFile: string, bytes: Uint8Array): Promise<void> {
   if (bytes.length === 0) return;
   const parts = (await readdir(endPartsDirectory(logFile)).catch(() => [])).map(Number);
@@ -53,7 +53,7 @@ export async function addToLog(logFile: string, bytes: Uint8Array): Promise<void
   }
 }
 
-/** Inside a fence, programs write to this directory too. So the file may be a link that they made, which must not be followed. */
+/** Opens without following symlinks: sandboxed programs can write to this directory, and may have planted one. */
 async function openOwnFile(path: string): Promise<FileHandle> {
   const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_NOFOLLOW | constants.O_NONBLOCK;
   try {

@@ -17,7 +17,7 @@ export function keepTidy(directories: string[], inUse: () => ReadonlySet<string>
   return () => clearInterval(timer);
 }
 
-/** `inUse`: names in the directory that stay, such as the logs of a program that runs and has printed nothing for a week. */
+/** `inUse`: names in the directory to keep, such as the logs of a running program that has printed nothing for a week. */
 export async function removeOld(directory: string, beforeMs: number, inUse: ReadonlySet<string> = new Set()): Promise<void> {
   const names = await readdir(directory).catch(() => []);
   for (const name of names) {
@@ -26,7 +26,7 @@ export async function removeOld(directory: string, beforeMs: number, inUse: Read
   }
 }
 
-/** Whether a file, or a directory with everything below it, has not changed since. */
+/** Whether a file, or a directory with everything below it, was last changed before `beforeMs`. */
 async function isOld(path: string, beforeMs: number): Promise<boolean> {
   const found = await lstat(path).catch(() => undefined);
   if (!found || found.mtimeMs >= beforeMs) return false;

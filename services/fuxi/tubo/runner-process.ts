@@ -10,20 +10,20 @@ import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import type { AttemptIdentity, AttemptOrder, IdentityRenewal, RunnerMessage } from '../runner/messages.ts';
 import { addToLog, PrintedPipe } from './printed-pipe.ts';
 
-/** A runner normally starts in well under a second. On a machine without free memory it may never start. */
+/** A runner normally starts in well under a second. On a host without free memory it may never start. */
 const START_TIMEOUT_MS = 30_000;
 /** Share of the container's memory for V8's heap. Buffers are outside this heap. */
 const HEAP_SHARE = 0.5;
 const HEAP_MIB_MIN = 64;
 /**
- * With incremental marking, V8 collects the whole heap after each 15 MiB of buffers, which takes a fifth of a runner's time in a sort. Without it, that happens after
- * 64 MiB, which a small container cannot spare. Inside a fence, that memory could get it killed.
+ * Incremental marking is turned off from this container size on. With it, V8 runs a full GC after each 15 MiB of buffers, a fifth of a sort's time.
+ * Without it, that is 64 MiB, which a small container can't spare, and which could get a sandboxed one killed.
  */
 const RARE_COLLECTION_MIB_MIN = 256;
 /** How long to wait for the end of the other processes of a dead runner's group. */
 const GROUP_ENDS_MS = 1_000;
 
-/** A runner that was not heard for this long does not read its pipe. It reports progress every half second. */
+/** A runner reports progress every half second. One that is silent for this long is not draining its pipe either. */
 const SILENT_MS = 3_000;
 const COPY_MS = 100;
 
@@ -32,7 +32,7 @@ export interface RunnerOptions {
   directory: string;
   env: Record<string, string>;
   memoryMiB: number;
-  /** It is killed if it uses too much memory. */
+  /** Set if the runner is sandboxed, and so is killed if it uses too much memory. */
   isFenced?: boolean;
 }
 
@@ -46,11 +46,11 @@ interface Pending {
 export class RunnerProcess {
   readonly pid: number;
   readonly exited: Promise<void>;
-  /** Whether the next attempt would find the same files as the last one. */
+  /** Whether the working directory was restored after the last attempt. */
   isTidy = false;
-  /** Whether it must run no other task. */
+  /** Whether the runner must not be reused for another task. */
   isSpent = false;
-  /** Why the system has killed it, if that is known. */
+  /** Explains why the kernel killed the runner, if that is known. */
   whyKilled: () => string | undefined = () => undefined;
   readonly #child: ChildProcess;
   #ended = false;
@@ -59,7 +59,7 @@ export class RunnerProcess {
   /** When the runner last reported progress. */
   #heardAtMs = 0;
   #copying: Promise<void> | undefined;
-  /** The end of what it printed and has not copied to a log itself. */
+  /** The tail of the output that Tubo has read from the pipe, for failure messages. */
   #lastWords: Buffer = Buffer.alloc(0);
   #killedFor: string | undefined;
 
@@ -82,7 +82,7 @@ export class RunnerProcess {
     );
     this.exited = ended.then(async () => {
       await this.#copying;
-      // Once, because that is all that fits into the pipe. A process that left the group may still write to it.
+      // Read only once, which covers the pipe's capacity: a process that left the group could keep writing forever.
       await this.#copyNext(this.#pending?.order.logFile);
       await printed.close();
     });
@@ -156,7 +156,7 @@ export class RunnerProcess {
     });
   }
 
-  /** Reads the pipe of a runner that is busy or waits for a program, so that the program can go on and its words are in the log. */
+  /** Drains the pipe of a runner that is busy or waits for a child, so that the child is not blocked and its output is logged. */
   async #copyPrinted({ logFile }: AttemptOrder): Promise<void> {
     while (!this.#ended && performance.now() - this.#heardAtMs > SILENT_MS) if (!(await this.#copyNext(logFile))) return;
   }
@@ -165,7 +165,7 @@ export class RunnerProcess {
   async #copyNext(logFile?: string): Promise<boolean> {
     const bytes = await this.#printed.read();
     this.#lastWords = Buffer.concat([this.#lastWords, bytes]).subarray(-STDERR_TAIL_BYTES);
-    if (logFile !== undefined) await addToLog(logFile, bytes).catch(() => {}); // the failure has the end of it
+    if (logFile !== undefined) await addToLog(logFile, bytes).catch(() => {}); // the failure message still includes the tail
     return bytes.length > 0;
   }
 
@@ -175,7 +175,7 @@ export class RunnerProcess {
     this.#child.send(message, () => {});
   }
 
-  /** Kills the process group; resolves when the runner is gone. `reason`: of the failure, if an attempt runs. */
+  /** Kills the process group; resolves when the runner has exited. `reason` becomes the failure message of a running attempt. */
   async kill(reason?: string): Promise<void> {
     this.#killedFor ??= reason;
     if (!this.#ended) sendSignal(-this.pid, 'SIGKILL');

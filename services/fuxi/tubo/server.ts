@@ -40,7 +40,7 @@ export interface Tubo {
   /** Address for Kuafu calls. */
   readonly address: string;
   runBatch(request: BatchRequest, control: BatchControl): Promise<BatchResult>;
-  /** What the services on the node take of its resources. FuxiMaster leaves it to them. */
+  /** Reports the resources that services use on the node, so that FuxiMaster does not grant them to jobs. */
   leaveToServices(use: ServicesUse): void;
   /**
    * Removes the node from the cluster for good. No new batches are accepted. Running batches may finish within `graceMs`; then all containers end and the
@@ -59,7 +59,7 @@ export interface LeaveControl {
   signal: AbortSignal;
 }
 
-/** Programs without a package, used if `FEITIAN_PROGRAMS` is not set. */
+/** The default program directory, used if `FEITIAN_PROGRAMS` is not set. */
 const EXAMPLES = fileURLToPath(new URL('../../../infra/examples', import.meta.url));
 
 export async function startTubo(config: RoleConfig, ports: { workflows: WorkflowPort; log?: Logger }): Promise<Tubo> {
@@ -103,14 +103,14 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
         const groups = fence && (await openControlGroups());
         if (fence) {
           log.info({ controlGroups: groups !== undefined }, 'fence.open');
-          // Programs write to their logs, but can't list those of others.
+          // Programs can write their own logs, but can't list the other logs.
           await chmod(directories.logs, 0o711);
           await chmod(directories.packages, 0o700);
         }
         let created = 0;
         const containers: Containers = new Containers((id) => {
           if (containers.limited().length === 0) for (const watch of watches) watch.wake();
-          // The number keeps directories apart: a container can be taken over under another id, and then its first id can come back.
+          // The counter keeps directories unique: a container can be reused under another id, and its first id can then appear again.
           const directory = join(directories.containers, `${segment(id)}.${++created}`);
           const own = fence?.next(containers.users());
           const shared = { cluster, node: node.id, nuwa: config.nuwa, tls, programs, sharedDirectories: config.sharedDirectories ?? [] };

@@ -11,7 +11,7 @@ import { IMAGE_MOUNTS } from '../runner/enter-image.ts';
 import type { ImageOfTask } from '../runner/messages.ts';
 import { IMAGE_LIMITS, ImageTree, type TreeOptions } from './image-tree.ts';
 
-/** `into`: an empty directory. Errors: what is wrong with the image. */
+/** Unpacks an image into the empty directory `into`. Throws an error that says what is wrong with an invalid image. */
 export async function unpackImage(file: string, into: string): Promise<void> {
   const { tree, environment } = await unpackRoot(file, into);
   await writeFile(join(into, 'environment.json'), JSON.stringify(environment));
@@ -19,7 +19,7 @@ export async function unpackImage(file: string, into: string): Promise<void> {
   for (const path of IMAGE_MOUNTS.files) await tree.makeFile(path);
 }
 
-/** Writes only `root/`, with nothing added to it. */
+/** Unpacks only `root/`, without adding mount points. */
 export async function unpackRoot(file: string, into: string, options?: TreeOptions): Promise<{ tree: ImageTree; environment: string[] }> {
   const [root, aside] = [join(into, 'root'), join(into, 'archive')];
   await mkdir(aside);
@@ -49,10 +49,7 @@ export async function openImage(directory: string): Promise<ImageOfTask> {
   return { root: join(directory, 'root'), environment: JSON.parse(await readFile(join(directory, 'environment.json'), 'utf8')) };
 }
 
-/**
- * What an archive of `docker save`, or one with an OCI layout, says about its image. The archive has layers, which are tars of changes to the root file system,
- * and a configuration.
- */
+/** The manifest of a `docker save` or OCI archive: its layers, which are tars of file system changes, and its configuration. */
 interface SavedImage {
   /** Files in the archive, the lowest layer first. */
   layers: string[];
@@ -69,12 +66,12 @@ const indexSchema = z.object({ manifests: z.array(descriptorSchema) });
 const manifestSchema = z.object({ config: z.object({ digest: blobSchema }), layers: z.array(z.object({ digest: blobSchema })) });
 const configSchema = z.object({ config: z.object({ Env: z.array(z.string()).nullish() }).nullish() });
 
-/** What others call the processors that Node names `process.arch`. */
+/** OCI's architecture names, where they differ from Node's `process.arch`. */
 const ARCHITECTURES: Record<string, string> = { x64: 'amd64', ia32: '386' };
 
 /**
- * Finds the image for this kind of processor. `read` returns the JSON of a file in the archive, or undefined if there is none.
- * @returns undefined if the archive has no saved image, but plain files. Errors: what is wrong with the image.
+ * Finds the image for this architecture. `read` returns the JSON of a file in the archive, or undefined if there is none.
+ * @returns undefined if the archive is a plain root file system. Throws if the image is invalid.
  */
 async function findSavedImage(read: (file: string) => Promise<unknown>, arch: string): Promise<SavedImage | undefined> {
   const docker = dockerSchema.safeParse(await read('manifest.json')).data;
@@ -101,7 +98,7 @@ const fits = (platform: { os: string; architecture: string } | undefined, archit
 
 const blob = (digest: string): string => `blobs/${digest.replace(':', '/')}`;
 
-/** The variables that the image sets, such as `PATH=/usr/bin`, without those whose names no shell can set. */
+/** The image's environment variables, such as `PATH=/usr/bin`, except those whose names are invalid in a shell. */
 function environmentOf(config: unknown): string[] {
   return (configSchema.parse(config).config?.Env ?? []).filter((variable) => /^[A-Za-z_][A-Za-z0-9_]*=/.test(variable));
 }

@@ -1,4 +1,4 @@
-/** Keeps programs from filling the disk of their node: when it is almost full, the container that uses most of it is ended, and its files are removed. */
+/** Keeps programs from filling their node's disk: when it is almost full, the largest container is killed and its files are removed. */
 import { execFile } from 'node:child_process';
 import { statfs } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -7,12 +7,12 @@ import type { Loop } from '../../base/loop.ts';
 import { type Limited, watchRunning } from './watch-use.ts';
 
 const LOOK_MS = 1_000;
-/** The other programs and services of the node need some space. With less than twice as much, the node gets no new work (node-health.ts). */
+/** Free space reserved for the node's other programs and services. Below twice this, the node gets no new work (node-health.ts). */
 const FREE_MIB_MIN = 128;
 
-/** `directory`: of all containers. */
+/** `directory` is the parent of all container directories. */
 export function watchDisk(directory: string, containers: () => Iterable<Limited>, log: Logger): Loop {
-  const look = async (running: readonly Limited[]): Promise<void> => {
+  const check = async (running: readonly Limited[]): Promise<void> => {
     const { bavail, bsize } = await statfs(directory);
     if ((bavail * bsize) / 2 ** 20 >= FREE_MIB_MIN) return;
     const used = await Promise.all(running.map((container) => mibIn(container.directory)));
@@ -23,11 +23,11 @@ export function watchDisk(directory: string, containers: () => Iterable<Limited>
       `the disk of its node was almost full, and it used ${most} MiB, the most of all programs there`,
     );
   };
-  return watchRunning(containers, { name: 'disk-use', intervalMs: LOOK_MS, log, look });
+  return watchRunning(containers, { name: 'disk-use', intervalMs: LOOK_MS, log, check });
 }
 
 async function mibIn(directory: string): Promise<number> {
-  // It fails, but prints a sum, if a file disappears meanwhile.
+  // If a file disappears meanwhile, `du` fails but still prints a sum.
   const { stdout } = await promisify(execFile)('du', ['-skx', directory]).catch((error: { stdout: string }) => error);
   return Math.round((Number.parseInt(stdout, 10) || 0) / 1_024);
 }

@@ -10,7 +10,7 @@ import { TUBO_METRICS } from '../metrics.ts';
 const CHECK_MS = 10_000;
 const BLOCK = Buffer.alloc(4_096, 'feitian ');
 
-/** Checks the disk every 10 s, and calls `tell` when the node gets or loses a problem. */
+/** Probes the disk every 10 s, and calls `onChange` when the node's problem appears, changes or clears. */
 export function watchHealth(health: NodeHealth, directory: string, log: Logger, tell: (problem: string | undefined) => void): Loop {
   const path = join(directory, 'disk-check');
   let told: string | undefined;
@@ -28,7 +28,7 @@ export function watchHealth(health: NodeHealth, directory: string, log: Logger, 
   return startLoop({ name: 'disk-check', intervalMs: CHECK_MS, clock: systemClock, log, round });
 }
 
-/** @returns the free space, or undefined if the disk can't be used */
+/** Writes and syncs a probe file. @returns the free bytes, or undefined if the disk can't be used */
 async function writeBlock(path: string, directory: string): Promise<number | undefined> {
   try {
     const file = await open(path, 'w', 0o600);

@@ -1,41 +1,42 @@
-/** With `--fence`, ends containers that use more than their grant. It looks every half second, so a program can have more for a moment. */
+/** With `--fence`, kills containers that use more than their grant. It polls every half second, so short peaks can go unnoticed. */
 import { systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop, UNTIL_WOKEN_MS } from '../../base/loop.ts';
 import { type RunningProcess, runningProcesses } from '../../base/running-processes.ts';
 
 const LOOK_MS = 500;
-/** Node itself and its buffers. The grant is for the program. */
+/** Extra memory allowed for the runner itself: Node and its buffers. The grant is for the program. */
 export const RUNNER_MIB = 128;
 export const PROCESSES_MAX = 1_000;
 
+/** A container whose memory, process count and disk use are monitored. */
 export interface Limited {
   readonly directory: string;
-  /** The leader of its process group, if there is one now. */
+  /** The leader of the container's process group, while it has work. */
   readonly pid: number | undefined;
-  /** The user of its programs, if it has one of its own. Its processes count wherever they are. */
+  /** The container's sandbox user, if any. All processes of this user count, even outside the process group. */
   readonly uid: number | undefined;
   readonly memoryMiB: number;
-  /** Kills its processes, fails the attempt with this reason, and removes its files. */
+  /** Kills the container's processes, fails the attempt with this reason, and removes its files. */
   stopFor(reason: string): Promise<void>;
 }
 
-/** Looks at the containers that have processes. Without any container it sleeps, so wake it when the first one is created. */
+/** Periodically checks the containers that have processes. The loop sleeps while there are no containers, so wake it for the first. */
 export function watchRunning(
   containers: () => Iterable<Limited>,
-  { look, ...options }: { name: string; intervalMs: number; log: Logger; look(running: readonly Limited[]): Promise<void> },
+  { check, ...options }: { name: string; intervalMs: number; log: Logger; check(running: readonly Limited[]): Promise<void> },
 ): Loop {
   const round = async (): Promise<number> => {
     const all = [...containers()];
     const running = all.filter(({ pid }) => pid !== undefined);
-    if (running.length > 0) await look(running);
+    if (running.length > 0) await check(running);
     return all.length === 0 ? UNTIL_WOKEN_MS : options.intervalMs;
   };
   return startLoop({ ...options, clock: systemClock, round });
 }
 
 export function watchUse(containers: () => Iterable<Limited>, log: Logger, processesMax = PROCESSES_MAX): Loop {
-  const look = async (running: readonly Limited[]): Promise<void> => {
+  const check = async (running: readonly Limited[]): Promise<void> => {
     const processes = await runningProcesses();
     const ended: Promise<void>[] = [];
     for (const { pid, uid, memoryMiB, stopFor } of running) {
@@ -45,7 +46,7 @@ export function watchUse(containers: () => Iterable<Limited>, log: Logger, proce
     }
     await Promise.all(ended);
   };
-  return watchRunning(containers, { name: 'use', intervalMs: LOOK_MS, log, look });
+  return watchRunning(containers, { name: 'use', intervalMs: LOOK_MS, log, check });
 }
 
 async function excess(processes: readonly RunningProcess[], memoryMiB: number): Promise<string | undefined> {
