@@ -12,7 +12,7 @@ export async function* decoded(parts: AsyncIterable<Uint8Array>, encoding: strin
   yield asBytes(decoder.decode());
 }
 
-/** See services/datasets/core/memory.ts: loops are quick only if all bytes are of one class. */
+/** See services/datasets/core/memory.ts: loops are fast only if all byte arrays have the same class. */
 function asBytes(text: string): Uint8Array {
   const bytes = Buffer.from(new ArrayBuffer(Buffer.byteLength(text)));
   bytes.write(text);

@@ -3,14 +3,14 @@ import { planCsv } from './plan-csv.ts';
 import { planJson } from './plan-json.ts';
 import type { TableFile } from './samples.ts';
 
-/** @param named the columns that a query names, in lower case. They tell a header from data */
+/** Infers how to read the files. @param named the query's column names in lowercase, which help to tell a header from data */
 export async function planTable(
   files: readonly TableFile[],
   format: TextFormat,
   named: ReadonlySet<string> = new Set(),
   { encoding, ...others }: TableOptions = {},
 ): Promise<TableReading> {
-  // A decoder would replace what is not UTF-8 without a word.
+  // Drop an explicit UTF-8, because a decoder would silently replace invalid bytes.
   const options: TableOptions = encoding === undefined || /^utf-?8$/i.test(encoding) ? others : { ...others, encoding };
   const reading = format === 'csv' ? await planCsv(files, named, options) : await planJson(files, options);
   return withTypes(options.encoding === undefined ? reading : { ...reading, encoding: options.encoding }, options, format);
@@ -19,7 +19,7 @@ export async function planTable(
 const typeOf = (type: string): Pick<TableColumn, 'type' | 'isMixed'> =>
   type.toLowerCase() === 'mixed' ? { type: 'VARCHAR', isMixed: true } : { type };
 
-/** Types that were set by hand hold whatever the values look like. JSON gets columns for keys that its samples lacked. */
+/** Applies the user's types, which override inference. For JSON, they also add columns for keys that the samples lacked. */
 function withTypes(reading: TableReading, { types = {} }: TableOptions, format: TextFormat): TableReading {
   const given = new Map(
     Object.entries(types).map(([name, type]) => [name.toLowerCase(), { name, ...typeOf(type), isGiven: true as const }]),

@@ -1,6 +1,6 @@
 """
-Runs a function for SQL. It reads messages from file descriptor 3 and answers each on 4: JSON, after its length in four bytes. The first message has the program,
-and all others have arguments, a list for each parameter.
+Runs a user-defined SQL function. Reads requests from file descriptor 3 and responds on 4, as JSON with a four-byte length prefix. The first
+message carries the source. Later messages carry arguments, one list per parameter.
 """
 import datetime
 import decimal
@@ -25,11 +25,11 @@ def write_double(value):
     number = float(value)
     if number != value and number == number:
         raise ValueError
-    # JSON has no word for these.
+    # JSON can't represent NaN and infinities.
     return number if abs(number) < float('inf') else {'nan': 'NaN', 'inf': 'Infinity', '-inf': '-Infinity'}[str(number)]
 
 
-# The types that each kind of result can have, and how it is written. A boolean is also an int, but not meant as a number.
+# Accepted Python types and the encoder for each result type. A bool is also an int, but `call` refuses it as a number.
 WRITE = {
     'text': (str, str),
     'boolean': (bool, bool),
@@ -99,7 +99,7 @@ def call(function, definition, columns, rows):
 
 
 def explain(error, definition):
-    """The message, and the last line of the program that was reached."""
+    """The error's message, with the line of the user's source that raised it."""
     file = definition['name'] + '.py'
     lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__) if frame.filename == file]
     if isinstance(error, SyntaxError) and error.filename == file:
@@ -108,7 +108,7 @@ def explain(error, definition):
     return message + (' (line %d)' % lines[-1] if lines else '')
 
 
-# What the function prints belongs to the log. It is sent with the answers, because nobody reads a pipe while a query waits for the function.
+# The function's stdout and stderr belong in the log. They are sent with the responses, because the parent drains no other pipe while it waits.
 printed = sys.stdout = sys.stderr = io.StringIO()
 definition = receive()
 function = None
