@@ -42,7 +42,7 @@ export function csvColumns(
     ...guessed.flatMap(({ column, kinds }) => noteOnText(column, kinds) ?? []),
     ...list(
       ({ type }, { spellings }) => mayInfer && delimiters.has(';') && type.startsWith('DECIMAL') && spellings.isAmbiguous,
-      () => 'read with a decimal point; if the points separate thousands, set "thousands": "." in "table"',
+      () => 'read with a decimal point; if the dots separate thousands, set "thousands": "." in "table"',
     ),
     ...(converted.length > 0 ? [`read in the given spelling: ${converted.join(', ')}`] : []),
     ...list(

@@ -24,7 +24,7 @@ interface Meaning {
 const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?.]+|(grand |sub)?total:?|sum|summe|gesamt|合计|总计)$/i;
 
 /** Used instead of an example value for a column such as `1.000`. */
-export const AMBIGUOUS_POINTS = 'its points, which can separate thousands or decimals in a table with decimal commas';
+export const AMBIGUOUS_POINTS = 'its dots, which can separate thousands or decimals in a table with decimal commas';
 const POINTS: Meaning = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
 
 /**

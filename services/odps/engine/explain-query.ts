@@ -60,7 +60,7 @@ export async function explainQuery(
 
 const reasonOf = async (query: OpenQuery): Promise<string> =>
   query.functions.length > 0
-    ? 'it calls functions of users'
+    ? 'it calls user-defined functions'
     : `it reads ${formatBytes(await query.bytes())}, which is too much for this service`;
 
 function estimateOf({ tables }: OpenQuery, needed: NeededByTable, plan?: QueryPlan): string {

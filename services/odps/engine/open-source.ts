@@ -140,7 +140,7 @@ async function* watched(pieces: AsyncIterable<Piece>, bytesMax: number, fetching
   for await (const piece of pieces) {
     fetching.signal.throwIfAborted();
     bytes += piece.end - piece.start;
-    if (bytes > bytesMax) throw tooLarge(`${piece.path} has even more when it is unpacked`, bytesMax);
+    if (bytes > bytesMax) throw tooLarge(`${piece.path} has even more when it is decompressed`, bytesMax);
     yield piece;
   }
 }

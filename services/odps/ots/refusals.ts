@@ -29,7 +29,7 @@ export async function refuseOtsChange(store: TableStore, change: Change): Promis
 export const cannotBeJob = (name: string): SqlError =>
   new SqlError('TooLarge', `this query would run as a job, and a job can't read ${name}: copy it first, with "create table … as"`, {
     details: {
-      hint: `Queries that read much, need much memory or call functions of users are jobs. ${EXPORT_HINT}`,
+      hint: `Queries that read much, need much memory or call user-defined functions are jobs. ${EXPORT_HINT}`,
     },
   });
 
