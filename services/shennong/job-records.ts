@@ -1,4 +1,4 @@
-/** The records of jobs in Postgres, and the messages that follow from them. */
+/** The records of jobs in Postgres, and the notifications that they trigger. */
 import { createHash } from 'node:crypto';
 import { inArray, sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
@@ -9,14 +9,14 @@ import { jobs, messages, teams } from './tables.ts';
 const REASON_LENGTH_MAX = 4_000;
 const NAME_LENGTH_MAX = 200;
 
-/** Postgres stores neither the character 0 nor half a character. */
+/** Removes NUL and replaces unpaired surrogates, which Postgres cannot store. */
 const storable = (text: string): string => String(Buffer.from(text.replaceAll('\0', '')));
 
 /** @returns whether there are new messages to send */
 export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
   const record = {
     ...given,
-    // Those of an invalid document can be anything.
+    // Sanitised, because the fields of an invalid job document can be anything.
     name: storable(given.name.slice(0, NAME_LENGTH_MAX)),
     user: storable(given.user),
     quotaGroup: storable(given.quotaGroup),
@@ -45,7 +45,7 @@ export function recordJob(db: Database, given: JobRecord): Promise<boolean> {
   });
 }
 
-/** The last run of each workflow id, for each group, date and set of parameters. @param days the beginning of their dates */
+/** The last run of each workflow id, for each group, date and set of parameters. @param days a prefix of the runs' dates */
 export async function endedRuns(db: Database, name: string, days: string): Promise<LedgerRun[]> {
   const found = await rows<Omit<LedgerRun, 'period' | 'schedule'> & { period: string | null; schedule: string | null }>(
     db,

@@ -1,9 +1,9 @@
-/** Shennong's records of jobs: what they have used, how they ended, and who is told if one fails or is late. */
+/** Shennong's records of jobs: their resource usage, their outcome, and who is notified if one fails or is late. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';
 
-/** `late` is no end: the job has another record when it ends. */
+/** `late` is not final: the job gets another record when it ends. */
 export const JOB_OUTCOMES = ['done', 'failed', 'cancelled', 'late'] as const;
 
 const usageSchema = z.object({ cpuSeconds: z.number(), memoryGiBSeconds: z.number(), bytesRead: z.number(), bytesStored: z.number() });
@@ -16,63 +16,64 @@ export const jobRecordSchema = z.object({
   name: z.string(),
   user: z.string(),
   quotaGroup: z.string(),
-  /** The local time for which it ran. Of a job without dates or a schedule: its start in UTC. */
+  /** The local time that the job ran for. For a job without dates or a schedule: its start in UTC. */
   date: z.string(),
-  /** The beginning of all dates that it stands for. Absent in the records of older versions. */
+  /** The date prefix of the period that the run covers. Absent in records of older versions. */
   period: z.string().optional(),
-  /** A line of a crontab, with its time zone. */
+  /** A cron expression, with its time zone. */
   schedule: z.string().optional(),
   parameters: parametersSchema,
   isDated: z.boolean(),
   outcome: z.enum(JOB_OUTCOMES),
-  /** When it ended, or was due. */
+  /** When the job ended, or was due. */
   atMs: z.number(),
-  /** Why it failed. */
+  /** Why the job failed. */
   reason: z.string().default(''),
-  /** It is a step of other work, such as the stages of a query. That work tells of its failure. */
+  /** The job is a step of other work, such as a query's stages. That work reports the failure, so no notification is sent. */
   isStep: z.boolean(),
   usage: usageSchema.optional(),
 });
 export type JobRecord = z.output<typeof jobRecordSchema>;
 
-/** A run in the ledger. `queued`: an open backfill has its date, or it waits in a schedule. `atMs` is its end, or else its start or that of its backfill. */
+/** A run in the ledger. `queued`: the run is pending in a backfill or a schedule. `atMs` is its end, or else its own or its backfill's start. */
 export interface LedgerRun
   extends Pick<JobRecord, 'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'atMs'> {
   outcome: 'done' | 'failed' | 'cancelled' | 'running' | 'queued';
 }
 
-/** What Shennong asks the workflow engine about jobs. `infra` implements it. */
+/** Shennong's queries about jobs to the workflow engine. `infra` implements them. */
 export interface JobRunsPort {
-  /** The runs of a job that have not ended, or whose record is still on its way. */
+  /** The runs of a job that have not ended, or whose record has not arrived yet. */
   unrecordedRuns(name: string): Promise<LedgerRun[]>;
-  /** The runs that have ended since then in a way that leaves them no time for a record. */
+  /** The runs that have ended since `sinceMs` without a chance to write their record, such as terminated ones. */
   abruptEnds(sinceMs: number): AsyncIterable<{ runId: string; read(): Promise<JobRecord> }>;
-  /** The schedule that `feitian job` has made for a name, with the runs that wait in it. */
+  /** The schedule that `feitian job` has created for a job name, with its queued runs. */
   scheduleOf(name: string): Promise<(Pick<JobRecord, 'quotaGroup' | 'schedule' | 'parameters'> & { queued: LedgerRun[] }) | undefined>;
 }
 
+/** The request of `succeededJob`: identifies the earlier job that a job's `after` depends on. */
 export const earlierJobSchema = z.object({
   name: z.string(),
-  /** The beginning of a date. */
+  /** A date prefix, such as `2026-03` or `2026-03-14`. */
   date: z.string(),
   parameters: parametersSchema,
-  /** The quota group of that job, if the document names one. */
+  /** The quota group of the earlier job, if the document names one. */
   group: z.string().optional(),
-  /** That of the job that asks. Older workers send neither, and mean any group. */
+  /** The quota group of the asking job. Older workers send neither group, which means any group. */
   ownGroup: z.string().optional(),
 });
 
-/** The only port on which mail has TLS from the start. Alertmanager allows no other. */
+/** The only port on which mail uses implicit TLS. Alertmanager allows no other. */
 export const SMTPS_PORT = 465;
 
-/** Who is told of the jobs of a quota group. */
+/** Who is notified about the jobs of a quota group. */
 export const teamSchema = z.object({
-  /** Each is a web address, `slack:<webhook address>` or `mailto:<address>`. */
+  /** Each is a webhook URL, `slack:<webhook URL>` or `mailto:<address>`. */
   to: z.array(z.string()).max(50),
   smtp: z
     .object({ host: z.string(), user: z.string().optional(), password: z.string().optional(), from: z.string().optional() })
     .optional(),
-  /** The workflows of the cluster in Temporal's Web UI. */
+  /** URL of the cluster's workflow list in Temporal's Web UI, for links. */
   workflowsUrl: z.string().optional(),
 });
 export type Team = z.output<typeof teamSchema>;
@@ -92,7 +93,7 @@ const troubleSchema = jobRecordSchema.pick({ workflowId: true, outcome: true, at
 });
 export type JobTrouble = z.output<typeof troubleSchema>;
 
-/** `to` is without the secret part of its address. */
+/** `to` has the secret part of its address redacted. */
 const deliverySchema = z.object({ to: z.string(), error: z.string().optional() });
 export type Delivery = z.output<typeof deliverySchema>;
 
@@ -100,15 +101,15 @@ const READ = { operation: 'read', on: wholeOf('fuxi') } as const;
 const ADMIN = { operation: 'admin', on: wholeOf('fuxi') } as const;
 
 export const JOB_METHODS = {
-  /** Stores a record, and has the team of a failed or late job told. The same record again changes nothing. */
+  /** Stores a record, and notifies the team of a failed or late job. Idempotent. */
   recordJob: idempotentMethod({ request: jobRecordSchema, access: ADMIN }),
-  /** A run, if the job has succeeded for all dates that begin so (core/ledger.ts). Otherwise `why` says what is in the way, unless it has not run at all. */
+  /** Returns a run if the job has succeeded for all dates with this prefix (core/ledger.ts). Otherwise `why` says why not, unless it never ran. */
   succeededJob: idempotentMethod({
     request: earlierJobSchema,
     response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional(), why: z.string().optional() }),
     access: READ,
   }),
-  /** Of the jobs that have ended in this time. Days are those of UTC. */
+  /** Resource usage of the jobs that ended in this time range. Days are in UTC. */
   usage: idempotentMethod({
     request: z.object({ by: z.array(z.enum(USAGE_KEYS)).min(1), fromMs: z.number(), untilMs: z.number() }),
     response: z.object({ rows: z.array(usageRowSchema) }),
@@ -120,7 +121,7 @@ export const JOB_METHODS = {
     response: z.object({ jobs: z.array(troubleSchema), unsent: z.array(deliverySchema) }),
     access: { operation: 'read', on: wholeOf('shennong') },
   }),
-  /** Chooses who is told, and sends each of them a test message. With nobody, the group has the team of the group above it. */
+  /** Sets who is notified, and sends each recipient a test message. Without recipients, the group inherits its parent's team. */
   setTeam: idempotentMethod({
     request: z.object({ group: z.string(), team: teamSchema }),
     response: z.object({ sent: z.array(deliverySchema) }),

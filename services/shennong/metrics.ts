@@ -2,7 +2,7 @@ import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
 /**
- * Metrics of a machine, reported by its Tubo. The scrape target has the node as a label. All nodes of a local cluster run on one machine and report the same
+ * Metrics of a host, reported by its Tubo. The scrape target has the node as a label. All nodes of a local cluster share one host and report the same
  * values.
  */
 export const NODE_METRICS = {

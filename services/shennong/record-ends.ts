@@ -1,14 +1,14 @@
-/** A job that is terminated, runs into a time limit of Temporal or has an invalid document can't give its record. So Shennong asks Temporal for such jobs. */
+/** A job that is terminated, hits a Temporal timeout or has an invalid document can't write its record. So Shennong polls Temporal for those. */
 import type { Database } from '../base/database.ts';
 import { hasEndRecord } from './job-records.ts';
 import type { JobRecord, JobRunsPort } from './jobs-contract.ts';
 
-/** After its start, Shennong looks back as far as other records are tried again. */
+/** The first poll after a start goes back as far as jobs retry writing their own records. */
 const FIRST_LOOK_BACK_MS = 7 * 86_400_000;
-/** Temporal's lists can lag behind, and its clock can differ from ours. */
+/** Overlap between polls: Temporal's lists can lag behind, and its clock can differ from ours. */
 const LOOK_BACK_MS = 300_000;
 
-/** @returns a function that records the ends that are new. Calls can overlap, since a run is recorded only once */
+/** @returns a function that records newly ended runs. Calls can overlap, since a run is recorded only once */
 export function createEndRecorder(db: Database, jobRuns: JobRunsPort, record: (record: JobRecord) => Promise<void>): () => Promise<void> {
   let sinceMs = Date.now() - FIRST_LOOK_BACK_MS;
   return async () => {
@@ -16,7 +16,7 @@ export function createEndRecorder(db: Database, jobRuns: JobRunsPort, record: (r
     let failure: unknown;
     for await (const { runId, read } of jobRuns.abruptEnds(sinceMs)) {
       if (await hasEndRecord(db, runId)) continue;
-      // One that can't be read must not hold up the others.
+      // A run that can't be read must not hold up the others.
       await read()
         .then(record)
         .catch((error) => {

@@ -1,11 +1,11 @@
-/** A *remedy* is a workflow that mends a known trouble. The firing of an alert starts one. */
+/** A *remedy* is a workflow that repairs a known problem automatically. The firing of an alert starts one. */
 import { z } from 'zod';
 
 export const REMEDY_WORKFLOW_TYPE = 'shennongRemedy';
 
 const node = z.string().min(1).max(255);
 
-/** The document of the workflow: an alert, with the labels that say where the trouble is. */
+/** The workflow's input, called a *trouble*: an alert, with the labels that locate the problem. */
 export const troubleSchema = z.discriminatedUnion('alert', [
   z.object({ alert: z.literal('NodeSick'), node }),
   z.object({ alert: z.literal('DiskSlow'), node, disk: z.string().min(1) }),
@@ -25,16 +25,16 @@ export interface RemedyPlan {
     | { kind: 'retireDisk'; node: string; path: string }
     | { kind: 'restart'; pid: number }
     | { kind: 'none' };
-  /** For people: what it does, or why it does nothing. */
+  /** Human-readable description of the action, or of why there is none. */
   text: string;
-  /** Why a person must approve it. */
+  /** If set, the reason why an operator must approve the action. */
   risk?: string;
 }
 
 /** Answer of the query `progress`, the result, and the memo `remedy`. */
 export interface RemedyProgress {
   alert: string;
-  /** `left`: nothing was done. */
+  /** `mending`: the action is running. `left`: nothing was done. */
   phase: 'planning' | 'waiting' | 'mending' | 'done' | 'left' | 'failed';
   text: string;
 }

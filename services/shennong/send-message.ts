@@ -4,7 +4,7 @@ import { SMTPS_PORT, type Team } from './jobs-contract.ts';
 
 const SEND_MS_MAX = 20_000;
 
-/** Sends one message by mail, to Slack or to a webhook. @param id the same in each try, so that a receiver can tell a repetition */
+/** Sends one message by mail, to Slack or to a webhook. @param id idempotency key, the same in each retry */
 export async function sendMessage(target: string, message: JobMessage, id: string, smtp: Team['smtp']): Promise<void> {
   if (target.startsWith('mailto:')) return sendMail(decodeURIComponent(target.slice('mailto:'.length)), message, id, smtp);
   const isSlack = target.startsWith('slack:');
@@ -16,7 +16,7 @@ export async function sendMessage(target: string, message: JobMessage, id: strin
     redirect: 'manual',
     signal: AbortSignal.timeout(SEND_MS_MAX),
   }).catch((error: Error) => {
-    // The message of `fetch` says nothing, or has the whole address.
+    // The message of `fetch`'s own error is either uninformative or contains the secret URL.
     throw new Error(error.cause instanceof Error ? error.cause.message : error.name);
   });
   await reply.body?.cancel();

@@ -14,14 +14,14 @@ import { succeededJob } from './succeeded-job.ts';
 import { listTeams, setTeam } from './teams.ts';
 
 const DAY_MS = 86_400_000;
-/** So that a month can be compared with the same one of the year before. */
+/** Retention of job records, so that a month can be compared with the same month of the year before. */
 const KEEP_MS = 400 * DAY_MS;
 const USAGE_MS = 15_000;
 const ENDS_MS = 10_000;
 
 type Handlers = Pick<ServiceHandlers<typeof shennongService>, keyof typeof JOB_METHODS>;
 
-/** Answers the calls about jobs, sends messages about them, and gives their usage to Prometheus, until the signal aborts. */
+/** Serves the RPCs about jobs, sends job notifications, and exports usage metrics, until the signal aborts. */
 export function serveJobs(
   db: Database,
   jobRuns: JobRunsPort,
@@ -33,7 +33,7 @@ export function serveJobs(
     if (await recordJob(db, job)) sending.wake();
   };
   const recordEnds = createEndRecorder(db, jobRuns, record);
-  // Temporal and Postgres have alerts of their own.
+  // All errors count as transient, because Temporal and Postgres have their own alerts.
   const ending = startLoop({ name: 'jobs.ends', intervalMs: ENDS_MS, firstMs: 0, isPassing: () => true, ...timing, round: recordEnds });
   let used: UsageRow[] = [];
   const round = async (): Promise<void> => {

@@ -28,7 +28,7 @@ export interface ShennongPorts {
   workflows: WorkflowCounter & JobRunsPort;
   /** Additional targets that are not processes of Feitian: `<role>=<host>:<port>`, separated by commas. @default none */
   scrape?: string | undefined;
-  /** Its address. @default records end only when Alertmanager says so */
+  /** Address of Prometheus. @default records end only when Alertmanager reports it */
   prometheus?: string | undefined;
   log?: Logger;
   /** Interval for counting workflows. @default 10_000 */

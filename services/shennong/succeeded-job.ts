@@ -1,4 +1,4 @@
-/** Gathers the ledger of a job from the records in Postgres and from what only Temporal knows. */
+/** Assembles a job's ledger (all its runs) from the records in Postgres and the unrecorded runs in Temporal, to evaluate `after`. */
 import type { z } from 'zod';
 import type { Database } from '../base/database.ts';
 import { type Answer, judgeSpan } from './core/ledger.ts';
@@ -15,15 +15,15 @@ export interface Ledger {
 export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request: z.output<typeof earlierJobSchema>): Promise<Answer> {
   const { name, date: span, parameters, ownGroup } = request;
   const days = span.slice(0, 'yyyy-MM-dd'.length);
-  // Most questions are asked before the first run has ended, and need no Temporal.
+  // Most requests come before the first run has ended, and need no call to Temporal.
   if ((await endedRuns(db, name, days)).length === 0) return {};
-  // In this order, a run that starts or ends meanwhile is in one of the lists.
+  // Read in this order, so that a run that starts or ends meanwhile is in one of the lists.
   const scheduled = await jobRuns.scheduleOf(name);
   const unrecorded = [...(scheduled?.queued ?? []), ...(await jobRuns.unrecordedRuns(name))];
   await recordEnds();
   const all = [...(await endedRuns(db, name, days)), ...unrecorded.filter(({ date }) => date.startsWith(days))];
 
-  // A cluster has one schedule for each name, so that is the job of a group that has none of its own.
+  // A cluster has one schedule per job name. If the asking group has no job of this name, the scheduled one is meant.
   const isOwn = async (group: string): Promise<boolean> =>
     unrecorded.some(({ quotaGroup }) => quotaGroup === group) || (await hasRunIn(db, name, group));
   const group = request.group ?? (ownGroup === undefined || !scheduled || (await isOwn(ownGroup)) ? ownGroup : scheduled.quotaGroup);

@@ -7,9 +7,9 @@ import { JOB_OUTCOMES, type Team } from './jobs-contract.ts';
 /**
  * The database tables of Shennong. Invariants:
  *
- *  1. There is one row for each firing of an alert, identified by the alert's fingerprint and start time.
- *  2. A row changes from firing to resolved and never back, so late or repeated notifications have no effect.
- *  3. `endsAt` is set if and only if the row is resolved.
+ * 1. There is one row for each firing of an alert, identified by the alert's fingerprint and start time.
+ * 2. A row changes from firing to resolved and never back, so late or repeated notifications have no effect.
+ * 3. `endsAt` is set if and only if the row is resolved.
  */
 export const shennong = pgSchema('shennong');
 
@@ -73,10 +73,10 @@ export const teams = shennong.table('teams', {
   team: jsonb('team').$type<Team>().notNull(),
 });
 
-/** Messages that are still to be sent. They are added in the transaction that adds their record, and removed when they are sent. */
+/** Transactional outbox of job notifications: a row is added with its job record, and removed when the message is sent. */
 export const messages = shennong.table('messages', {
   id: text('id').primaryKey(),
-  /** Of the team, whose mail server counts as it is when the message is sent. */
+  /** Identifies the team, whose mail server is looked up when the message is sent. */
   quotaGroup: text('quota_group').notNull(),
   target: text('target').notNull(),
   message: jsonb('message').$type<JobMessage>().notNull(),

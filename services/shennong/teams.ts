@@ -1,4 +1,4 @@
-/** Who is told of the jobs of each quota group. */
+/** Teams: who is notified about the jobs of each quota group. */
 import { eq, sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../base/database.ts';
 import { messageOf } from '../base/errors.ts';
@@ -8,7 +8,7 @@ import type { Delivery, Team } from './jobs-contract.ts';
 import { sendMessage } from './send-message.ts';
 import { teams } from './tables.ts';
 
-/** Messages that wait are tried again at once, unless their receiver has left the team. */
+/** Pending messages are retried at once, or dropped if their recipient has left the team. */
 export async function setTeam(db: Database, { group, team }: { group: string; team: Team }): Promise<Delivery[]> {
   await inTransaction(db, async (tx) => {
     if (team.to.length === 0) await tx.delete(teams).where(eq(teams.quotaGroup, group));

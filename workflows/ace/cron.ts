@@ -1,6 +1,6 @@
 /**
- * One run of a command of an app. A Temporal Schedule starts it. The job is made anew for each run, so the command always runs in the version that the app has
- * then, however that was deployed.
+ * One run of an app's scheduled command, started by a Temporal Schedule. The job is planned afresh for each run, so the command always runs in the
+ * app's current version, however that was deployed.
  */
 import { executeChild, ParentClosePolicy, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';

@@ -21,7 +21,7 @@ import { LongWork } from '../long-work.ts';
 import { rootOf } from '../root-of.ts';
 import { untilMended } from './until-mended.ts';
 
-/** Temporal repeats activities whose worker has died. The workflow handles other failures: see `untilMended`. */
+/** Temporal retries activities whose worker has died. The workflow handles other failures: see `retryUntilFixed`. */
 const TRIES = 20;
 /** During a pause, deletions are held for this long, and the hold is renewed every half hour. */
 const HOLD_MS = 3_600_000;

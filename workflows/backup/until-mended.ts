@@ -3,10 +3,10 @@ import { MENDABLE } from '../../services/backup/contract.ts';
 import { rootOf } from '../root-of.ts';
 
 const [FIRST_MS, LONGEST_MS] = [1_000, 30_000];
-/** Shorter than deletions of chunks are held (HOLD_MS). After that, the failure is reported, and the next backup goes on with the chunks of this one. */
+/** Shorter than the hold on chunk deletions (HOLD_MS). After this time the backup fails, and the next one reuses its chunks. */
 const WAIT_MS_MAX = 45 * 60_000;
 
-/** Repeats a step that fails for a reason that a person may mend, such as a full disk. `tell` gets the reason at once, and an empty text when it is over. */
+/** Retries a step whose failure an operator can fix, such as a full disk. `onWaiting` gets each reason, and '' once the step succeeds. */
 export async function untilMended<T>(step: () => Promise<T>, tell: (reason: string) => void): Promise<T> {
   let sinceMs: number | undefined;
   for (let waitMs = FIRST_MS; ; waitMs = Math.min(2 * waitMs, LONGEST_MS)) {

@@ -110,7 +110,7 @@ class RolloutRun {
     this.state = new RolloutState(rollout, Date.now());
   }
 
-  /** A cancellation by Temporal is handled like an abort. The main part itself can't be cancelled, so that it can finish in good order. */
+  /** A cancellation by Temporal is handled like an abort. The main part itself can't be cancelled, so that it can finish cleanly. */
   async main(): Promise<RolloutResult> {
     CancellationScope.current().cancelRequested.catch((error) => {
       this.#cancellation = error;
@@ -168,7 +168,7 @@ class RolloutRun {
     const { state } = this;
     for (let wave = 1; wave <= (state.plan?.waves.length ?? 0) && !state.stopped; wave++) {
       state.beginWave(wave);
-      // Before its instances start, so that they never get more.
+      // Set the share before the instances start, so that they never get more.
       await this.#limitTraffic(state.sharesAfter(wave)[0]);
       await this.#passWave(wave);
       if (state.stopped || !state.needsApproval(wave)) continue;
@@ -244,7 +244,7 @@ class RolloutRun {
     return assignment ? { ...deployment, instances: assignment[node]! } : deployment;
   }
 
-  /** The end of the rollout also ends the split. */
+  /** Sets the new version's traffic share. `endRollout` removes the split. */
   async #limitTraffic(share: string | undefined): Promise<void> {
     if (share === this.state.progress().traffic) return;
     const { application, version } = this.#rollout;
@@ -255,7 +255,7 @@ class RolloutRun {
     this.#show();
   }
 
-  /** A wave that gets a limited share of the requests is watched with each share. */
+  /** Watches a wave for the bake time, once for each traffic share. */
   async #bake(wave: number): Promise<void> {
     const { state } = this;
     this.#enter('baking');
@@ -391,7 +391,7 @@ class RolloutRun {
     await endRollout.executeWithOptions({ summary: `unlock ${this.#rollout.application}: ${state}` }, [request]);
   }
 
-  /** It is called with 0 first: Prometheus shows an increase only if the counter existed before. */
+  /** Called with 0 first, because Prometheus shows an increase only if the counter existed before. */
   #count(outcome: RolloutResult['outcome'] | 'failed', ended: 0 | 1): void {
     const { name, help } = ROLLOUT_METRICS.rollouts;
     metricMeter.createCounter(name, undefined, help).add(ended, { application: this.#rollout.application, outcome });

@@ -71,13 +71,13 @@ class ExpandRun {
     const { keeper } = await long.addNode.executeWithOptions({ summary: `start ${id} in ${rack}` }, [node]);
     if (keeper === 'manual')
       this.#run.show(id, {
-        message: `waiting for you: run \`feitian run pangu-chunk tubo --node ${id} --rack ${rack} …\` on its machine`,
+        message: `waiting for you: run \`feitian run pangu-chunk tubo --node ${id} --rack ${rack} …\` on its host`,
       });
     await long.awaitNode.executeWithOptions({ summary: `wait until ${id} is registered` }, [{ id }]);
     this.#run.show(id, { state: 'joined' });
   }
 
-  /** For runs that began before PANGU_MOVES. */
+  /** Only for runs that began before the patch PANGU_MOVES. */
   async #balance({ id }: Node): Promise<void> {
     this.#run.show(id, { state: 'balancing' });
     for (let step = 0, done = false; !done; step++) {

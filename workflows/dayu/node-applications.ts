@@ -3,11 +3,11 @@ import { ActivityFailure, ApplicationFailure, log, patched, sleep, workflowInfo 
 import { agentOf, describeOrderFailure } from './node-orders.ts';
 import { long, quick } from './nodes-run.ts';
 
-/** Shrinks that began before this patch looked every 5 s whether a rollout had ended, which fills the history in a day. */
+/** Shrinks that began before this patch poll every 5 s for the end of a rollout, which fills the history in a day. */
 const WAITS_FOR_ROLLOUTS = 'shrink-waits-for-rollouts';
 const ROLLOUT_PAUSE_MS = 5_000;
 
-/** A running rollout holds its application, whose nodes can't be changed until it ends. `tell` is called with what it waits for, and with '' when it goes on. */
+/** Waits for applications that a running rollout has locked. `onWaiting` gets the reason for the wait, and '' when the wait ends. */
 export async function removeApplications(node: string, tell: (waiting: string) => void): Promise<void> {
   const { workflowId, runId } = workflowInfo();
   for (;;) {

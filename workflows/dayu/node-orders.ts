@@ -3,7 +3,7 @@ import { ActivityCancellationType, ActivityFailure, ApplicationFailure, proxyAct
 import type { NodeActivities } from '../../activities/index.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 
-/** An agent without a heartbeat for this long counts as lost. The retry then reaches the agent that was started in its place. */
+/** An agent without a heartbeat for this long counts as lost. The retry then reaches its successor. */
 const HEARTBEAT_TIMEOUT_MS = 8_000;
 /** A running agent accepts a request at once, and a killed one is restarted within seconds. If none accepts it for this long, the node is lost. */
 const START_TIMEOUT_MS = 60_000;

@@ -7,7 +7,7 @@ import type { NodesPhase } from '../../services/dayu/nodes-contract.ts';
 import { PANGU_WORKFLOWS, type WorkDocument, type WorkProgress } from '../../services/pangu/work-contract.ts';
 import { LongWork } from '../long-work.ts';
 
-/** Of `dayuExpand` and `dayuShrink`, beside the messages of all long work (long-work.ts). */
+/** The `abort` update of `dayuExpand` and `dayuShrink`. Their other messages are those of all long work (long-work.ts). */
 const nodesAbortUpdate = defineUpdate<void>('abort');
 
 const ABORT_DESCRIPTIONS = {
@@ -17,12 +17,12 @@ const ABORT_DESCRIPTIONS = {
 
 const RETRY = { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } as const;
 
-/** For activities that take only moments. */
+/** For short activities. */
 export const quick = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry: RETRY });
 /** For activities that move data, start processes or wait for people. Heartbeats show that they are alive. */
 export const long = proxyActivities<Activities>({ startToCloseTimeout: '30 days', heartbeatTimeout: '15 seconds', retry: RETRY });
 
-/** Runs that began before this patch move replicas with activities of their own. */
+/** Runs that began before this patch move replicas with their own activities instead of a child workflow. */
 export const PANGU_MOVES = 'pangu-moves-replicas';
 
 export class NodesRun {
@@ -50,13 +50,13 @@ export class NodesRun {
     this.work.record();
   }
 
-  /** Changes what is shown of a node. */
+  /** Updates the displayed progress of a node. */
   show(id: string, changed: Parameters<NodesState['set']>[1]): void {
     this.state.set(id, changed);
     this.work.show();
   }
 
-  /** Has Pangu move replicas: to nodes that are too empty, or away from the given nodes. */
+  /** Runs Pangu's child workflow that moves replicas: to underused nodes, or off the given nodes. */
   async move(kind: 'balance' | 'drain', nodes: string[] = []): Promise<void> {
     const { rate } = this.state;
     const document: WorkDocument = { user: this.#user, nodes, ...(rate === undefined ? {} : { bytesPerSecond: rate }) };

@@ -18,7 +18,7 @@ import { long, NodesRun, PANGU_MOVES, quick } from './nodes-run.ts';
 const OPEN_CHUNKS_MS = 15_000;
 /** Running batches have this long to end before they are restarted on other nodes. */
 const WORK_GRACE_MS = 60_000;
-/** The first steps; later ones are longer. */
+/** Duration of the first re-replication steps; later ones are longer. */
 const MEND_STEP_MS = 60_000;
 
 export async function dayuShrink(document: unknown): Promise<NodesResult> {
@@ -33,7 +33,7 @@ class ShrinkRun {
   readonly #state: NodesState;
   readonly #holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   #facts: ShrinkFacts | undefined;
-  /** See PANGU_MOVES. */
+  /** Whether a Pangu child workflow moves the replicas; see PANGU_MOVES. */
   #byPangu = false;
 
   constructor(shrink: Shrink) {

@@ -16,7 +16,7 @@ import { runSteps, STEP_OPTIONS } from '../run-steps.ts';
 
 const { ossStep } = proxyActivities<Activities>(STEP_OPTIONS);
 
-/** Before this patch, a pause or a new rate waited for the end of the step. */
+/** Runs that began before this patch apply a pause or a new rate only at the end of a step. */
 const STEPS_END_EARLY = 'oss-steps-end-early';
 
 const TITLES: Readonly<Record<OssWorkKind, string>> = {
@@ -41,7 +41,7 @@ export async function ossEmpty(document: unknown): Promise<OssWorkProgress> {
   return run('empty', document);
 }
 
-/** Copies objects from another S3 service. It can be started again, and then leaves out what is there. */
+/** Copies objects from another S3 service. When started again, it skips objects that are already copied. */
 export async function ossImport(document: unknown): Promise<OssWorkProgress> {
   return run('import', document);
 }

@@ -1,4 +1,4 @@
-/** Mends the trouble of one alert. If that is not safe, it waits until a person approves it, or until the alert has ended. */
+/** Runs the automatic remedy for one alert. If it is risky, waits until an operator approves it or the alert ends. */
 import {
   CancellationScope,
   condition,
@@ -74,7 +74,7 @@ async function untilAlertEnds(trouble: Trouble, orUntil: () => boolean): Promise
   scope.cancel();
 }
 
-/** @returns what to add to the plan's text */
+/** @returns a suffix for the plan's text */
 async function mend(action: Exclude<RemedyPlan['action'], { kind: 'none' }>): Promise<string> {
   const { workflowId } = workflowInfo();
   if (action.kind === 'restart') await quick.killProcess({ pid: action.pid });
