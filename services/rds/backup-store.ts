@@ -9,7 +9,7 @@ export function storeOf({ id, backups }: Backups, pangu: PanguClient): BackupSto
   return backups === undefined ? new PanguStore(pangu, `${BACKUPS_DIRECTORY}/${id}`) : openStore(addressBelow(backups, id));
 }
 
-/** What a moment is restored from. Times are in UTC, because the person who reads them may be elsewhere. Errors: NoMoment. */
+/** The base backup and WAL to restore a point in time from. Errors give times in UTC, since the user may be elsewhere. Errors: NoMoment. */
 export async function findSpan(store: BackupStore, moment: number | 'latest'): Promise<Span> {
   try {
     return spanFor(await readSeries(store), moment, (ms) => new Date(ms).toISOString());

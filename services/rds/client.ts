@@ -1,4 +1,4 @@
-/** Databases for activities and the command line: their records, keepers, passwords and backups. */
+/** Public interface of RDS for activities and the command line: records, keepers, passwords and backups of databases. */
 export { findSpan, storeOf } from './backup-store.ts';
 export { type KeeperClient, Keepers } from './keepers.ts';
 export { passwordOf, readKey } from './passwords.ts';

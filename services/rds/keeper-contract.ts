@@ -1,4 +1,4 @@
-/** What the keeper of an instance says and does on request. */
+/** The RPC interface of a keeper, the process that runs one Postgres instance. */
 import { z } from 'zod';
 import { archiveStatusSchema } from '../archive/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
@@ -9,64 +9,67 @@ import { applicationOf, majorVersion, RdsError } from './contract.ts';
 export const DISK_LEVELS = ['ok', 'warning', 'readOnly', 'closed'] as const;
 export type DiskLevel = (typeof DISK_LEVELS)[number];
 
-/** The last trial restore. */
+/** Result of the last test restore. */
 export const checkSchema = z.object({ atMs: z.number(), problem: z.string().optional() });
 
 const names = z.array(z.string());
 
-/** What the databases of an instance use. */
+/** The features that an instance's databases use, as far as they matter for a change of build or primary. */
 const inventorySchema = z.object({
   extensions: names,
-  /** Those that its build lacks. They are not among `extensions`. */
+  /** Extensions in use that the Postgres build lacks. They are not listed in `extensions`. */
   missingExtensions: names,
-  /** Those of ICU and of the C library, with the version that has sorted the indexes, and the one of the build. */
+  /** ICU and libc collations: the version that sorted the indexes (`recorded`), and the build's version (`actual`). */
   collations: z.array(z.object({ name: z.string(), recorded: z.string(), actual: z.string().nullable() })),
   subscriptions: names,
   logicalSlots: names,
-  /** Also those of standbys. */
+  /** Includes the slots of standbys. */
   physicalSlots: names,
-  /** Those with rows, as `database.schema.table`. Only a primary has any. */
+  /** Non-empty unlogged tables, as `database.schema.table`. Only a primary has any. */
   unloggedTables: names,
 });
 export type Inventory = z.output<typeof inventorySchema>;
 
-/** The build of Postgres that an instance runs. `bin`: the directory of its programs. */
+/** The Postgres build that an instance runs. `bin`: the directory of its binaries. */
 export const buildRecordSchema = z.object({ bin: z.string(), version: z.string(), inventory: inventorySchema });
 export type BuildRecord = z.output<typeof buildRecordSchema>;
 
-/** `notes`: what the restore or upgrade that made the files has changed or left out. `rebuiltIndexes`: since Postgres started. */
+/** `notes`: what the last restore or upgrade changed or left out. `rebuiltIndexes`: the count since Postgres started. */
 const inspectionSchema = z.object({ inventory: inventorySchema.optional(), notes: names, rebuiltIndexes: z.int() });
 export type Inspection = z.output<typeof inspectionSchema>;
 
 export const instanceSchema = z.object({
   node: z.string(),
-  /** Of the record, as far as it is applied. */
+  /** The newest revision of the record that the keeper has applied. */
   revision: z.int(),
-  /** `copying`: it makes its files, by a restore or from the primary. `resting`: the record says that it should not run. `upgrading`: also while it rebuilds indexes. */
+  /**
+   * `copying`: creating the data directory, by a restore or from the primary. `resting`: stopped, as the record demands. `upgrading`: also while
+   * indexes are rebuilt.
+   */
   state: z.enum(['resting', 'copying', 'starting', 'primary', 'standby', 'upgrading', 'upgraded', 'notUpgraded']),
-  /** Why it does not run. */
+  /** Why the instance is not running. */
   problem: z.string().optional(),
   /** Such as `18.6`. */
   version: z.string().optional(),
   build: buildRecordSchema.optional(),
-  /** Whether the routers lead clients here. */
+  /** Whether the routers send clients to this instance. */
   isRouted: z.boolean().optional(),
-  /** Of the primary: those that follow it now. `lagBytes`: log that they have not applied. */
+  /** Primary only: the standbys that are streaming. `lagBytes`: WAL that a standby has not replayed. */
   standbys: z.array(z.object({ node: z.string(), isSynchronous: z.boolean(), lagBytes: z.number() })).optional(),
   /** A changed parameter takes effect only with a restart. */
   needsRestart: z.boolean().optional(),
   connections: z.object({ open: z.int(), max: z.int() }).optional(),
-  /** `usedBytes`: with all log. `freeBytes`: of the node's disk. */
+  /** `usedBytes` includes the WAL. `freeBytes` is the free space of the node's disk. */
   disk: z.object({ usedBytes: z.number(), freeBytes: z.number(), level: z.enum(DISK_LEVELS) }).optional(),
-  /** Replication slots whose log was removed, so that their clients can't continue. */
+  /** Replication slots whose WAL was removed, so that their clients can't continue. */
   lostSlots: z.array(z.string()).optional(),
   /** Subscriptions that ran before the indexes were rebuilt for another collation version. */
   doubtfulSubscriptions: names.optional(),
-  /** A note on each setting of `alter system` that the keeper has taken back since it started. */
+  /** A note on each `alter system` setting that the keeper has reverted since it started. */
   revertedSettings: names.optional(),
-  /** Of the primary. */
+  /** Primary only. */
   backups: archiveStatusSchema.extend({ check: checkSchema.optional() }).optional(),
-  /** The last segment of the log that the primary no longer has to archive. */
+  /** The newest WAL segment that the primary is done archiving. */
   archived: z.string().optional(),
 });
 export type DatabaseInstance = z.output<typeof instanceSchema>;
@@ -86,7 +89,7 @@ export const keeperService = defineService(KEEPER_SERVICE, {
   errors: RdsError,
   methods: {
     status: idempotentMethod({ request: named, response: instanceSchema, access: access('read') }),
-    /** Takes the inventory now, if Postgres runs. */
+    /** Refreshes the inventory, if Postgres is running. */
     inspect: idempotentMethod({ request: named, response: inspectionSchema, access: access('run') }),
     /** Asks Postgres whether it accepts these values. `changed`: the names whose value is new. Errors: InvalidParameter. */
     checkParameters: idempotentMethod({
@@ -96,17 +99,19 @@ export const keeperService = defineService(KEEPER_SERVICE, {
     }),
     /** Restarts Postgres if a parameter needs that. */
     restartIfNeeded: idempotentMethod({ request: named, access: access('run') }),
-    /** Of the primary: hands over to its synchronous standby. Errors: NotPossible, which may pass. */
+    /** Primary only: hands over to the synchronous standby. Errors: NotPossible, which may be transient. */
     switchover: idempotentMethod({ request: named.extend({ to: z.string() }), access: access('run') }),
-    /** Of the primary: resolves when everything that was committed is in the archive. Errors: BackupFailed. */
+    /** Primary only: resolves when every commit is in the archive. Errors: BackupFailed. */
     flushLog: idempotentMethod({ request: named, access: access('run') }),
-    /** Of the primary: makes a base backup, and restores it as a trial. `isNew`: also if there is one. `problem`: of the trial. Errors: BackupFailed. */
+    /**
+     * Primary only: makes a base backup and test-restores it. `isNew`: even if a backup exists. `problem`: why the test failed. Errors: BackupFailed.
+     */
     backUp: idempotentMethod({
       request: named.extend({ isNew: z.boolean() }),
       response: z.object({ problem: z.string().optional() }),
       access: access('run'),
     }),
-    /** Of the primary: looks for what would stop an upgrade, while Postgres runs. Errors: PostgresFailed, NoRoom. */
+    /** Primary only: runs the checks for an upgrade while Postgres is online. Errors: PostgresFailed, NoRoom. */
     checkUpgrade: idempotentMethod({ request: named.extend({ to: majorVersion }), access: access('run') }),
   },
 });

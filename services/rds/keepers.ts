@@ -5,12 +5,12 @@ import type { Database } from './contract.ts';
 import { primaryOf } from './core/goals.ts';
 import { type DatabaseInstance, KEEPER_SERVICE, keeperName, keeperService } from './keeper-contract.ts';
 
-/** A keeper answers from memory. */
+/** Short, because a keeper answers from memory. */
 const STATUS_MS_MAX = 3_000;
 
 export type KeeperClient = ServiceClient<typeof keeperService>;
 
-/** Finds and asks the keepers of databases. */
+/** Finds and calls keepers, the processes that run the Postgres instances of databases. */
 export class Keepers {
   readonly #nuwa: NuwaClient;
   readonly #kuafu: KuafuClient;
@@ -20,7 +20,7 @@ export class Keepers {
     this.#kuafu = kuafu;
   }
 
-  /** Those that are registered, by node. */
+  /** Clients for the database's registered keepers, by node. */
   async of({ id }: Pick<Database, 'id'>): Promise<Map<string, KeeperClient>> {
     const directory = `${SERVICES_PATH}/${KEEPER_SERVICE}`;
     const own = (await childrenOf(this.#nuwa, directory)).filter(({ path }) => path.startsWith(`${directory}/${keeperName(id, '')}`));
@@ -28,12 +28,12 @@ export class Keepers {
     return new Map(infos.map(({ node, address }) => [node!, this.#kuafu.service(keeperService, address)]));
   }
 
-  /** Of those that answer. Errors: PermissionDenied. */
+  /** The statuses of the keepers that answer. Errors: PermissionDenied. */
   async instances(database: Pick<Database, 'id' | 'name'>): Promise<DatabaseInstance[]> {
     return await askAll(await this.of(database), database.name);
   }
 
-  /** Undefined unless exactly one says that it is the primary. Errors: PermissionDenied. */
+  /** Undefined unless exactly one instance claims to be the primary. Errors: PermissionDenied. */
   async primary(database: Pick<Database, 'id' | 'name'>): Promise<{ instance: DatabaseInstance; keeper: KeeperClient } | undefined> {
     const keepers = await this.of(database);
     const instance = primaryOf(await askAll(keepers, database.name));

@@ -1,7 +1,7 @@
 import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/** Of each keeper. The scrape target has its node as a label. */
+/** Exported by each keeper. The node is a label of the scrape target. */
 export const KEEPER_METRICS = {
   primary: gauge('feitian_rds_primary', '1 if this instance is the primary, 0 if not', 'database'),
   standbys: gauge('feitian_rds_standbys', 'Standbys that follow this primary', 'database'),
@@ -20,7 +20,7 @@ export const KEEPER_METRICS = {
   ),
 } as const satisfies MetricSpecs;
 
-/** Of each worker, for the whole cluster. So a database whose keepers are all dead is seen too. */
+/** Exported by each worker for the whole cluster, so that a database whose keepers are all dead is visible too. */
 export const DATABASE_METRICS = {
   instances: gauge('feitian_rds_instances_wanted', 'Instances that a database should have', 'database'),
 } as const satisfies MetricSpecs;

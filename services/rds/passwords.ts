@@ -1,4 +1,4 @@
-/** Passwords are not passed around: each is derived from the key of its database, where it is needed. */
+/** Passwords are never passed around: each is derived from its database's key wherever it is needed. */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { readSharedKey } from '../nuwa/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
@@ -20,7 +20,7 @@ export function passwordOf(key: string, { users }: Pick<Database, 'users'>, user
 
 const ITERATIONS = 4_096;
 
-/** What Postgres stores of a password (RFC 5803). It gets only this, so the password is in none of its logs. The same password gives the same text. */
+/** A deterministic SCRAM verifier (RFC 5803). Postgres gets only this, so the password appears in none of its logs. */
 export function verifierOf(password: string): string {
   const salt = hmac(password, 'salt').subarray(0, 16);
   const salted = pbkdf2Sync(password, salt, ITERATIONS, 32, 'sha256');

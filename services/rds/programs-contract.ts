@@ -3,16 +3,16 @@ import type { UserIds } from '../base/run-program.ts';
 import type { Needs } from './work-contract.ts';
 
 export interface PostgresBuild {
-  /** The directory of its programs. */
+  /** The directory of the build's binaries. */
   bin: string;
   /** Such as `18.6`. */
   version: string;
 }
 
 export interface DatabasePrograms {
-  /** Set if we are root: the user that runs the programs and owns the data. */
+  /** If this process is root: the user that runs the programs and owns the data. */
   runAs(): Promise<UserIds | undefined>;
-  /** `preferred`: the directory of a build, which is taken if it still meets the needs. Otherwise the newest minor version. */
+  /** `preferred`: the directory of a build to use if it still meets the needs. Otherwise the newest minor version is used. */
   postgres(needs: Pick<Needs, 'version' | 'tools' | 'newest' | 'extensions'>, preferred?: string): Promise<PostgresBuild>;
   /** `packages`: the directory for PYTHONPATH. */
   patroni(): Promise<{ python: string; packages: string }>;

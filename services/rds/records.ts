@@ -46,7 +46,7 @@ export class Records {
     await this.#nuwa.create(recordPath(database.name), encode(database), { parents: true });
   }
 
-  /** Only for the workflow that has the lock of the database. */
+  /** Only the workflow that holds the database's lock may call this. */
   async change(name: string, change: RecordChange): Promise<Database> {
     const before = await this.get(name);
     const fields = Object.entries({ ...before, ...change, revision: before.revision + 1 }).filter(([, value]) => value !== null);
@@ -55,7 +55,7 @@ export class Records {
     return after;
   }
 
-  /** Frees the name. The record stays among the removed ones until `forget`. */
+  /** Frees the name. The record stays in the list of removed databases until `forget`. */
   async remove(database: Database, removedAtMs: number): Promise<void> {
     await this.#nuwa.transact([
       { kind: 'create', path: `${REMOVED_PATH}/${database.id}`, value: encode({ ...database, removedAtMs }), parents: true },

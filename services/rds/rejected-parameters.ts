@@ -3,7 +3,7 @@ import { runProgram, type UserIds } from '../base/run-program.ts';
 
 const REFUSAL = /FATAL: /;
 
-/** The names of the parameters that a build of Postgres doesn't know, or not with this value. */
+/** The names of the parameters that a Postgres build does not know, or whose values it rejects. */
 export async function rejectedParameters(
   bin: string,
   parameters: Readonly<Record<string, string>>,
@@ -11,7 +11,7 @@ export async function rejectedParameters(
 ): Promise<string[]> {
   const rejected: string[] = [];
   for (const [name, value] of Object.entries(parameters)) {
-    // With -C, Postgres reads its settings, prints one and ends.
+    // With -C, Postgres reads its settings, prints one and exits.
     const args = ['-C', 'port', '-D', '/', '--config-file=/dev/null', '-c', `${name}=${value}`];
     await runProgram(`${bin}/postgres`, args, { timeoutMs: 60_000, cwd: '/', env: { LC_ALL: 'C' }, ...runAs }).catch((error) => {
       if (!REFUSAL.test(messageOf(error.cause ?? error))) throw error;

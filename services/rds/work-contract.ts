@@ -1,4 +1,4 @@
-/** The documents of the workflows for databases, and what these answer. */
+/** Input documents and results of the RDS workflows. */
 import { z } from 'zod';
 import { ACCESSES, databaseName, majorVersion, sizeFields, userName } from './contract.ts';
 import { parameterProblem } from './core/parameters.ts';
@@ -16,7 +16,7 @@ const parametersOf = <Value extends z.ZodType<string | null>>(value: Value) =>
   });
 
 const placeFields = {
-  /** Of the routers; the next one is for reads. @default a free one */
+  /** Router port for the primary; the next port is for reads. @default a free port */
   port: port.optional(),
   /** An absolute directory, or an S3 address. @default in Pangu */
   backups: z
@@ -34,12 +34,12 @@ export const createSchema = z.strictObject({
 });
 export type Create = z.output<typeof createSchema>;
 
-/** What is not given is as in the source. */
+/** Omitted fields default to those of the source. */
 export const restoreSchema = z.strictObject({
   ...common,
   ...size,
   ...placeFields,
-  /** The name of a database, also a removed one, or its id. */
+  /** The name or id of a database, which may have been removed. */
   from: z.string().min(1),
   to: z.union([z.literal('latest'), z.iso.datetime({ offset: true })], 'must be "latest", or a time such as 2026-01-31T10:30:00Z'),
 });
@@ -48,26 +48,26 @@ export type Restore = z.output<typeof restoreSchema>;
 export const changeSchema = z.strictObject({
   ...common,
   ...size,
-  /** Null returns to the default. */
+  /** Null resets a parameter to its default. */
   parameters: parametersOf(z.string().nullable()).optional(),
   /** Null removes a user. */
   users: z.record(userName, z.enum(ACCESSES).nullable()).optional(),
   /** These users get a new password. */
   newPasswords: z.array(userName).optional(),
-  /** The instances on these nodes move to others. */
+  /** Moves the instances on these nodes to other nodes. */
   leave: z.array(z.string().min(1)).optional(),
-  /** Starts all instances anew, one after the other. */
+  /** Restarts all instances, one after the other. */
   restart: z.boolean().optional(),
-  /** Makes a base backup now, and restores it as a trial. */
+  /** Makes a base backup now, and test-restores it. */
   backUp: z.boolean().optional(),
 });
 export type Change = z.output<typeof changeSchema>;
 
 /** `to`: a node. @default the synchronous standby */
 export const switchoverSchema = z.strictObject({ ...common, to: z.string().min(1).optional() });
-/** Without a version: to the newest minor version. */
+/** Without a version, upgrades to the newest minor version. */
 export const upgradeSchema = z.strictObject({ ...common, version: majorVersion.optional() });
-/** `force`: also if no last backup can be made. */
+/** `force`: remove the database even if no final backup can be made. */
 export const removeSchema = z.strictObject({ ...common, force: z.boolean().default(false) });
 
 /** Any of the schemas above. */
@@ -77,33 +77,33 @@ export type DocumentSchema<Document> = z.ZodType<Document>;
 export interface DatabaseProgress {
   database: string;
   phase: 'running' | 'done' | 'failed' | 'cancelled';
-  /** What it has done. The last one is under way. */
+  /** The steps so far. The last one is in progress. */
   steps: string[];
   startedAtMs: number;
   finishedAtMs?: number;
 }
 
-/** What each workflow returns. It has no password. */
+/** The result of each workflow. It never contains a password. */
 export interface DatabaseResult {
   database: string;
-  /** What has happened, for people. */
+  /** Human-readable outcome. */
   summary: string;
 }
 
 /** What a node must have before an instance starts there. */
 export interface Needs {
   version: number;
-  /** The tools for standbys and upgrades, which the Postgres that Feitian brings lacks. */
+  /** The tools for standbys and upgrades, which Feitian's bundled Postgres lacks. */
   tools: boolean;
   patroni: boolean;
   pool: boolean;
-  /** The pool must pass on replication connections. */
+  /** PgBouncer must support replication connections. */
   poolsReplication?: boolean;
-  /** Only a build with these extensions will do. */
+  /** The build must have these extensions. */
   extensions?: readonly string[] | undefined;
-  /** Look for a newer minor version to install. */
+  /** Check for a newer minor version to install. */
   newest?: boolean;
 }
 
-/** The workflows of a database have one id, so that the Web UI lists its history. */
+/** All workflows of a database share one id, so that the Web UI lists the database's history. */
 export const databaseWorkflowId = (name: string): string => `rds-${name}`;

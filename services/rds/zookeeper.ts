@@ -4,10 +4,7 @@ import { RdsError } from './contract.ts';
 
 const ASK_MS = 2_000;
 
-/**
- * Asks the servers of Nuwa for their ZooKeeper ports. `known`: earlier answers by the address of each server, for those that are down now.
- * Errors: ProgramMissing.
- */
+/** Asks the Nuwa servers for their ZooKeeper addresses. `known`: earlier answers by server, used for those that are down. Errors: ProgramMissing. */
 export async function zookeeperAddresses(
   kuafu: KuafuClient,
   servers: readonly string[],

@@ -1,4 +1,4 @@
-/** Workers start this for a machine that needs care. It looks again under the lock, because the need may have passed. */
+/** Automatic maintenance of a guest: failover, evacuation or cleanup. It checks the need again under the lock, since it may have passed. */
 import { isCancellation, patched } from '@temporalio/workflow';
 import { reasonOf } from '../../services/base/errors.ts';
 import { careOf, FAILOVER_FAILED } from '../../services/ecs/core/care.ts';
@@ -21,7 +21,7 @@ export function ecsCare(document: unknown): Promise<MachineResult> {
       case 'failOver':
         return await orStuck(steps, FAILOVER_FAILED, async () => {
           const place = await steps.choosePlace({ among });
-          // It does not wait for the boot, so that the next failover is not kept waiting.
+          // Does not wait for the boot, so that another failover is not blocked.
           await steps.boot(place, { waits: false });
           return `${name} boots on ${place.node}, because ${node} is lost`;
         });
@@ -43,7 +43,7 @@ export function ecsCare(document: unknown): Promise<MachineResult> {
   });
 }
 
-/** Nobody watches this workflow, so a failure is put where `ecs ls` shows it. */
+/** No user watches this workflow, so a failure is written to the record, where `ecs ls` shows it. */
 async function orStuck(steps: MachineSteps, what: string, work: () => Promise<string>): Promise<string> {
   try {
     return await work();

@@ -1,4 +1,4 @@
-/** Makes a machine, or a group of them, from an image or from another machine. If that fails, nothing is left of them. */
+/** Creates a guest, or a group of guests, from an image or from another guest. A failure rolls everything back. */
 import { CancellationScope, uuid4 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { formatBytes } from '../../services/base/units.ts';
@@ -63,7 +63,7 @@ function sharedRacks(probed: readonly ProbedNode[], nodes: readonly string[]): s
   return racks < nodes.length ? [`Some share a rack, because only ${racks === 1 ? '1 rack has' : `${racks} racks have`} room`] : [];
 }
 
-/** The keeper starts while the disk is cloned, and waits for it. @returns what people should know besides */
+/** The keeper starts while the disk is being cloned, and waits for it. @returns notes for the user */
 async function make(steps: MachineSteps, { name, source }: Origin): Promise<string[]> {
   const { machine } = steps;
   const options = steps.step(`clone the disk of ${machine.name} from ${name}`);
@@ -83,7 +83,7 @@ async function undo(steps: MachineSteps): Promise<void> {
   await quick.endMachine.executeWithOptions({ summary: 'remove what was made' }, [{ machine: steps.machine, keepsDisks: false }]);
 }
 
-/** Like `Promise.all`, but the first failure cancels the others, and is thrown when they have ended. */
+/** Like `Promise.all`, but the first failure cancels the others, and is thrown once they have ended. */
 async function allOrNone<T>(works: readonly (() => Promise<T>)[]): Promise<T[]> {
   const scope = new CancellationScope();
   return await scope.run(async () => {

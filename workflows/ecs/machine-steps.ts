@@ -1,4 +1,4 @@
-/** The steps that several workflows take with one machine. */
+/** Steps on one guest that several ECS workflows share. */
 import { CancellationScope, executeChild, ParentClosePolicy, uuid4 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
@@ -19,16 +19,16 @@ export interface Place {
 }
 
 export interface PlaceWishes {
-  /** The nodes that it may go to. @default all */
+  /** Filters the eligible nodes. @default all */
   among?(node: string): boolean;
-  /** Its own node is taken if it has room. */
+  /** Prefers the guest's current node, if it has capacity. */
   stays?: boolean;
   size?: Pick<Machine, 'cpu' | 'memoryMiB'>;
-  /** Of a guest that moves while it runs. */
+  /** The current boot of the guest, for a live migration. */
   boot?: Boot;
 }
 
-/** For workflows about one machine that is made already. `inAnyPhase`: also if it is half made, or half removed. */
+/** Runs a workflow on one existing guest, under its lock. `inAnyPhase`: even if its creation or removal was interrupted. */
 export function withMachine<Document extends { machine: string; user: string }>(
   schema: DocumentSchema<Document>,
   given: unknown,
@@ -46,7 +46,7 @@ export function withMachine<Document extends { machine: string; user: string }>(
 export class MachineSteps {
   readonly name: string;
   readonly step: Work['step'];
-  /** As the last change has left it. */
+  /** The guest's record, as of the last change. */
   machine: Machine;
   readonly #work: Work;
 
@@ -57,13 +57,13 @@ export class MachineSteps {
     this.step = work.step;
   }
 
-  /** Is never cancelled, so that the workflow always knows what the record says. */
+  /** Updates the record. Not cancellable, so that the workflow always knows what the record says. */
   async change(change: Change): Promise<void> {
     const [summary, machine] = [`record ${Object.keys(change).join(', ')}`, this.#named];
     this.machine = await CancellationScope.nonCancellable(() => quick.changeMachine.executeWithOptions({ summary }, [{ machine, change }]));
   }
 
-  /** The same for changes that take quota. */
+  /** Like `change`, for changes that count against the quota. */
   async enlarge(change: Partial<Machine>): Promise<void> {
     const [summary, machine] = [`record ${Object.keys(change).join(', ')}`, this.#named];
     this.machine = await CancellationScope.nonCancellable(() =>
@@ -75,7 +75,7 @@ export class MachineSteps {
     return quick.lookAtMachine.executeWithOptions({ summary: 'ask its keeper' }, [this.machine]);
   }
 
-  /** Changes nothing. Errors: NoRoom, ProgramMissing. */
+  /** Chooses a node and an engine, without changing anything. Errors: NoRoom, ProgramMissing. */
   async choosePlace({ among = () => true, stays = false, size = this.machine, boot }: PlaceWishes = {}): Promise<Place> {
     const { machine } = this;
     const wanted = { count: 1, cpu: size.cpu, memoryMiB: size.memoryMiB };
@@ -87,7 +87,7 @@ export class MachineSteps {
     return { engine, node: chosen[0]! };
   }
 
-  /** Lets Dayu start a keeper on this node. Is never cancelled, because the next step needs the lock of the service. */
+  /** Has Dayu start a keeper on this node. Not cancellable, because the next step needs the service's lock. */
   deploy(node: string): Promise<void> {
     const { summary } = this.step(`start the keeper of ${this.name} on ${node}`);
     const application = applicationOf(this.name);
@@ -105,7 +105,7 @@ export class MachineSteps {
     });
   }
 
-  /** Ends its keepers on all nodes but that of the record. A node that is down does so when it is back. */
+  /** Stops the guest's keepers on all nodes but the record's. A node that is down stops its keeper when it comes back. */
   async releaseOthers({ placed, keepers, up }: Facts): Promise<void> {
     const release = async (node: string): Promise<void> => {
       const options = this.step(`end the keeper of ${this.name} on ${node}`);
@@ -125,7 +125,7 @@ export class MachineSteps {
     return (await long.awaitMachine.executeWithOptions(this.step(summary), [{ machine: this.machine, goal: 'running' }]))!;
   }
 
-  /** Boots the guest. An earlier guest that still runs somewhere loses the disk, and is killed. @returns what people should know besides */
+  /** Boots the guest. An earlier run on any node is fenced off the disk, and killed. @returns a suffix for the summary */
   async boot({ engine, node }: Place, { waits = true } = {}): Promise<string> {
     await CancellationScope.nonCancellable(async () => {
       await this.change({ wanted: 'running', engine, node, owner: null, moveTo: null, stuck: null });
@@ -136,7 +136,7 @@ export class MachineSteps {
     return problem ? `, but ${problem}` : '';
   }
 
-  /** Ends the guest and its keeper. @returns what people should know besides */
+  /** Stops the guest and its keeper. @returns a suffix for the summary */
   async shutDown({ force = false } = {}): Promise<string> {
     const { node } = this.machine;
     await this.change({ wanted: 'stopped', moveTo: null, stuck: null });

@@ -1,4 +1,4 @@
-/** Moves a machine to another node. It is never restarted unless the document says so. */
+/** Migrates a guest to another node. It is restarted only if the document asks for that. */
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError } from '../../services/ecs/contract.ts';
 import { type MachineResult, migrateSchema } from '../../services/ecs/work-contract.ts';
@@ -27,7 +27,7 @@ export function ecsMigrate(document: unknown): Promise<MachineResult> {
   });
 }
 
-/** @returns the summary */
+/** Live-migrates a running VM. @returns the summary */
 export async function moveLive(steps: MachineSteps, { status }: Facts, among: (node: string) => boolean): Promise<string> {
   const { name, node: from } = steps.machine;
   if (status?.state !== 'running')
@@ -43,7 +43,7 @@ export async function moveLive(steps: MachineSteps, { status }: Facts, among: (n
     await long.moveMachine.executeWithOptions(steps.step(`send the memory of ${name} from ${from} to ${node}`), [steps.machine]);
   } catch (error) {
     await settle(steps);
-    // Only the reply may have been lost.
+    // The migration may have succeeded with only the reply lost.
     if (steps.machine.node !== node) throw error;
   }
   await settle(steps);
@@ -56,7 +56,7 @@ export async function moveLive(steps: MachineSteps, { status }: Facts, among: (n
   return `${name} has moved to ${node} while it ran${after.problem ? `, but ${after.problem}` : ''}`;
 }
 
-/** Ends a migration. Once `moveTo` is gone, the record says for good where the guest is. */
+/** Finalizes a migration. Once `moveTo` is cleared, the record's `node` can't change any more. */
 export function settle(steps: MachineSteps): Promise<void> {
   return CancellationScope.nonCancellable(async () => {
     await steps.change({ moveTo: null, stuck: null });

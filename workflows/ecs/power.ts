@@ -1,4 +1,4 @@
-/** Starts and stops a machine. A stopped one keeps its disk, its address and its ports, and takes no room on a node. */
+/** Starts and stops a guest. A stopped guest keeps its disk, address and ports, but uses no capacity on a node. */
 import { type MachineResult, plainSchema, stopSchema } from '../../services/ecs/work-contract.ts';
 import { withMachine } from './machine-steps.ts';
 
@@ -11,7 +11,7 @@ export function ecsStart(document: unknown): Promise<MachineResult> {
       return `${name} runs already, on ${node}`;
     }
     const place = await steps.choosePlace({ stays: true });
-    // It may be on its way down.
+    // The guest may still be shutting down.
     if (wanted === 'stopped' && node !== undefined) await steps.shutDown();
     return `${name} runs on ${place.node}${await steps.boot(place)}`;
   });
@@ -21,7 +21,7 @@ export function ecsStop(document: unknown): Promise<MachineResult> {
   return withMachine(stopSchema, document, async (steps, { force }) => `${steps.name} is stopped${await steps.shutDown({ force })}`);
 }
 
-/** The machine gets a new keeper too, with the code that its node has now. */
+/** Also restarts the keeper, which then runs the node's current Feitian version. */
 export function ecsRestart(document: unknown): Promise<MachineResult> {
   return withMachine(stopSchema, document, async (steps, { force }) => {
     const place = await steps.choosePlace({ stays: true });

@@ -4,7 +4,7 @@ import type { Candidate, ProbedNode } from '../../services/ecs/core/placement.ts
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { rootOf } from '../root-of.ts';
 
-/** Asks each node which guests it can run. One that does not answer can run none. */
+/** Asks each node which engines it supports. A node that does not answer supports none. */
 export function probeNodes(nodes: readonly Candidate[]): Promise<ProbedNode[]> {
   const probe = async (node: Candidate): Promise<ProbedNode> => {
     const { probeMachineNode } = proxyActivities<Pick<NodeActivities, 'probeMachineNode'>>({

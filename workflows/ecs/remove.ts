@@ -1,4 +1,4 @@
-/** Shuts a machine down, and moves its disk and its snapshots to Pangu's trash. */
+/** Shuts a guest down, and moves its disk and its snapshots to Pangu's trash. */
 import { CancellationScope } from '@temporalio/workflow';
 import { shellWords } from '../../services/base/shell-words.ts';
 import { type MachineResult, stopSchema } from '../../services/ecs/work-contract.ts';

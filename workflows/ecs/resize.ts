@@ -1,4 +1,4 @@
-/** A disk grows while the machine runs. Other processors or memory need a restart. */
+/** Resizes a guest. The disk grows online; a change of CPU or memory needs a restart. */
 import { formatBytes } from '../../services/base/units.ts';
 import { EcsError, MIB } from '../../services/ecs/contract.ts';
 import { type MachineResult, resizeSchema } from '../../services/ecs/work-contract.ts';

@@ -1,4 +1,4 @@
-/** Adds or ends a rule about who may reach which port. */
+/** Adds or removes a firewall rule of a guest. */
 import { EcsError, NODES, OUTSIDE } from '../../services/ecs/contract.ts';
 import { isLoopback, SLIRP } from '../../services/ecs/core/addresses.ts';
 import { hasRule } from '../../services/ecs/core/rules.ts';

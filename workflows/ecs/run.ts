@@ -1,4 +1,4 @@
-/** What all workflows of machines share: the lock and the progress. */
+/** What all ECS workflows share: activity proxies, the guests' locks, and progress reporting. */
 import {
   ActivityCancellationType,
   ApplicationFailure,
@@ -26,7 +26,7 @@ export const quick = proxyActivities<Activities>({
   retry,
   cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
 });
-/** For what takes as long as the guest or its data need. */
+/** Activities whose duration depends on the guest or its data. */
 export const long = proxyActivities<Activities>({
   startToCloseTimeout: '1 day',
   heartbeatTimeout: '15 seconds',
@@ -37,15 +37,15 @@ export const long = proxyActivities<Activities>({
 export interface Work {
   readonly user: string;
   readonly holder: { workflowId: string; runId: string };
-  /** The records of the document's machines that exist. */
+  /** The records of those guests in the document that exist. */
   readonly found: readonly Machine[];
-  /** Shows a step. @returns the same for the options of its activity */
+  /** Adds a step to the progress. @returns activity options with the same summary */
   step(summary: string): { summary: string };
 }
 
 type Outcome = string | Omit<MachineResult, 'machine'>;
 
-/** Runs `act` with the locks of the document's machines. It returns the summary. */
+/** Runs `act` while holding the locks of the document's guests. `act` returns the summary. */
 export async function withLocks<Document extends { machine: string; user: string; count?: number | undefined }>(
   schema: DocumentSchema<Document>,
   given: unknown,

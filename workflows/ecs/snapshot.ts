@@ -1,4 +1,4 @@
-/** Makes or removes a snapshot of a machine's disk. */
+/** Creates or removes a snapshot of a guest's disk. */
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError, snapshotPath } from '../../services/ecs/contract.ts';
 import { type MachineResult, snapshotSchema } from '../../services/ecs/work-contract.ts';

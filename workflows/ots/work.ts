@@ -25,12 +25,12 @@ const TITLES: Readonly<Record<OtsWorkKind, string>> = {
   restore: 'A table is restored from the archive',
 };
 
-/** Gives the items of a table their entries in its new indexes, while the table is used. */
+/** Backfills the new indexes of a table, while the table stays online. */
 export async function otsAddIndex(document: unknown): Promise<OtsWorkProgress> {
   return run('addIndex', document);
 }
 
-/** Removes the items of a table whose time to live has passed. */
+/** Removes the items of a table whose TTL has passed. */
 export async function otsExpire(document: unknown): Promise<OtsWorkProgress> {
   return run('expire', document);
 }
@@ -45,7 +45,7 @@ export async function otsImport(document: unknown): Promise<OtsWorkProgress> {
   return run('import', document);
 }
 
-/** Fills a new table with what another one had at a moment of the past. */
+/** Restores a table as of a point in time into a new table. */
 export async function otsRestore(document: unknown): Promise<OtsWorkProgress> {
   return run('restore', document);
 }

@@ -1,4 +1,4 @@
-/** Changes a database. Everything that can be checked is checked before anything changes. */
+/** Changes a database's size, settings, users or nodes. All possible checks run before anything changes. */
 import { patched } from '@temporalio/workflow';
 import {
   changedSettings,
@@ -48,7 +48,7 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
         poolsReplication,
       });
     const changed = changedSettings(before, after);
-    // Without a primary, a change of the settings may be what lets it start.
+    // Without a primary, skip the check and restart: the new settings may be what lets Postgres start.
     const needsRestart =
       changed.length > 0 &&
       (facts.primary === undefined ||
@@ -66,7 +66,7 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
   });
 }
 
-/** New instances come first. Files are deleted only when a primary runs without them. */
+/** Adds the new instances first. The old ones' files are deleted only once a primary runs without them. */
 async function moveInstances(
   run: DatabaseRun,
   facts: Facts,
@@ -90,7 +90,7 @@ async function moveInstances(
     await run.untilReady(following);
   };
   await orUndo(move, async () => {
-    // A new instance may have commits that no other one has. Then it stays.
+    // A new instance that may have the only copy of some commits must stay.
     const { primary: now, synchronous } = await run.look();
     const needed = added.filter((node) => now === undefined || node === now || node === synchronous);
     await run.change({ nodes: [...before.nodes, ...needed], instances: before.instances });
@@ -106,7 +106,7 @@ async function moveInstances(
   );
 }
 
-/** As long as the instance is alone, it can go back to running without. */
+/** Puts a single instance under Patroni. This can be undone as long as the instance has no standbys. */
 async function handToPatroni(run: DatabaseRun): Promise<void> {
   const { nodes } = run.database;
   await run.change({ isReplicated: true });
@@ -120,7 +120,7 @@ async function handToPatroni(run: DatabaseRun): Promise<void> {
   noteRebuild(run, await run.inspect());
 }
 
-/** If Postgres does not start with the new settings, it gets the old ones back. */
+/** Applies new settings, and rolls them back if Postgres does not start with them. */
 async function apply(
   run: DatabaseRun,
   { before, after, restarts }: { before: Settable; after: Settable; restarts: boolean },

@@ -1,4 +1,4 @@
-/** Makes a database: an empty one, or one from a backup. If that fails, nothing is left of it. */
+/** Creates a database, empty or from a backup. A failure rolls everything back. */
 import { CancellationScope, uuid4 } from '@temporalio/workflow';
 import { needsOf } from '../../services/rds/core/change.ts';
 import { type Draft, emptyDraft } from '../../services/rds/core/new-database.ts';
@@ -25,7 +25,7 @@ function assertNew({ name, record }: DatabaseRun): void {
   if (record) throw failure('DatabaseExists', `there is a database ${name} already; choose another name`);
 }
 
-/** The parameters are those of today, and the backup may have an older version of Postgres. */
+/** The parameters are the source's current ones, but the backup may have an older Postgres version that rejects some. */
 async function withoutRejectedParameters(run: DatabaseRun, draft: Draft, node: string): Promise<Draft> {
   const { parameters, version } = draft;
   if (Object.keys(parameters).length === 0) return draft;
@@ -37,7 +37,7 @@ async function withoutRejectedParameters(run: DatabaseRun, draft: Draft, node: s
   return { ...draft, parameters: Object.fromEntries(Object.entries(parameters).filter(([name]) => !rejected.includes(name))) };
 }
 
-/** @returns what people should know besides */
+/** @returns a suffix for the summary */
 async function make(run: DatabaseRun, planned: Draft): Promise<string> {
   const { instances, cpu, memoryMiB } = planned;
   const wanted = { staying: [], leaving: [], instances, cpu, memoryMiB, before: { cpu: 0, memoryMiB: 0 } };

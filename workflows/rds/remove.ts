@@ -1,4 +1,4 @@
-/** Removes a database. Its clients are shut out first, so that the last backup has every commit. */
+/** Removes a database. Its clients are shut out first, so that the final backup has every commit. */
 import { CancellationScope, isCancellation } from '@temporalio/workflow';
 import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import { type DatabaseResult, removeSchema } from '../../services/rds/work-contract.ts';
@@ -12,7 +12,7 @@ export function rdsRemove(document: unknown): Promise<DatabaseResult> {
     const wasOpen = state !== 'creating';
     if (facts.hasOtsTables && wasOpen && state !== 'removing' && !force) {
       const ways =
-        'Choose another place for them first; see: feitian ots use --help. With --force it is removed anyway, and the tables with it';
+        'Move them to another database first; see: feitian ots use --help. With --force it is removed anyway, and the tables with it';
       throw failure('NotPossible', `${name} was not removed, because the cluster keeps its tables (OTS) there. ${ways}`);
     }
     const problem = wasOpen && state !== 'removing' ? await lastBackup(run, facts) : null;
@@ -34,7 +34,7 @@ export function rdsRemove(document: unknown): Promise<DatabaseResult> {
   });
 }
 
-/** @returns why there is none */
+/** Closes the database and makes its final backup. @returns why that failed, or null */
 async function lastBackup(run: DatabaseRun, { primary }: Facts): Promise<string | null> {
   if (primary === undefined) return 'it has no primary';
   await run.change({ state: 'closed' });

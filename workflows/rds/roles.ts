@@ -1,8 +1,8 @@
-/** Steps that change who is the primary, or restart instances. */
+/** Workflow steps for switchovers and rolling restarts. */
 import { changedCollations, notesOnRebuild } from '../../services/rds/core/build-mismatch.ts';
 import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long, orUndo } from './run.ts';
 
-/** Takes back what an interrupted workflow has left in the record, and starts the keepers that are missing. */
+/** Reverts what an interrupted workflow has left in the record, and starts missing keepers. */
 export async function reopen(run: DatabaseRun): Promise<Facts> {
   const { name, state, upgrade, nextPrimary } = run.database;
   if (state === 'creating') throw failure('NotPossible', `the creation of ${name} was interrupted; remove it: feitian rds remove ${name}`);
@@ -22,7 +22,7 @@ export function primaryIn(run: DatabaseRun, { primary }: Facts): string {
   return primary;
 }
 
-/** Only the synchronous standby can take over without a loss, so `to` becomes that first. `nodes`: those that follow it afterwards. */
+/** Only the synchronous standby can take over without data loss, so `to` becomes that first. `nodes`: the instances to wait for afterwards. */
 export async function switchTo(run: DatabaseRun, to: string, nodes: readonly string[]): Promise<void> {
   await checkTakeover(run, to);
   await run.change({ nextPrimary: to });
@@ -35,7 +35,7 @@ export async function switchTo(run: DatabaseRun, to: string, nodes: readonly str
   await orUndo(
     () => run.until('wait for the standbys to follow it', { kind: 'ready', nodes, on: to }),
     async () => {
-      // It could not rebuild its indexes, and stays closed. When it stops, a standby takes over.
+      // If the new primary could not rebuild its indexes, it stays closed. Restart it, so that a standby takes over.
       if (changedCollations((await run.inspect())[to]?.inventory).length > 0) await run.deploy([to], { restart: true });
     },
   );
@@ -60,7 +60,7 @@ const namesIn = (inspections: Inspections, what: Listed): string[] => [
   ...new Set(Object.values(inspections).flatMap((each) => each?.inventory?.[what] ?? [])),
 ];
 
-/** Says it now, and in the result. */
+/** Shows a warning as a step, and adds it to the result. */
 function warn(run: DatabaseRun, what: string, names: readonly string[]): void {
   const warning = `${what}: ${names.join(', ')}`;
   if (names.length === 0 || run.notes.has(warning)) return;
@@ -68,19 +68,19 @@ function warn(run: DatabaseRun, what: string, names: readonly string[]): void {
   run.notes.add(warning);
 }
 
-/** For a change of the primary. */
+/** Warns of what a change of the primary loses. */
 function warnOfLosses(run: DatabaseRun, inspections: Inspections): void {
   const slots = namesIn(inspections, 'logicalSlots');
   warn(run, 'Logical replication slots do not move to a new primary, so their clients must begin again', slots);
   warnOfUnlogged(run, namesIn(inspections, 'unloggedTables'));
 }
 
-/** Patroni starts every Postgres in recovery, which empties them. */
+/** Patroni starts every Postgres in recovery, which empties unlogged tables. */
 function warnOfUnlogged(run: DatabaseRun, tables: readonly string[]): void {
   if (run.database.isReplicated) warn(run, 'This empties the unlogged tables', tables);
 }
 
-/** Call this before a database with one instance gets another. Its users may rely on unlogged tables, which a clean restart has kept so far. */
+/** Call this before a single instance gets a second one. Its users may rely on unlogged tables, which clean restarts have preserved so far. */
 function refuseUnlogged({ name }: DatabaseRun, inspections: Inspections): void {
   const tables = namesIn(inspections, 'unloggedTables');
   if (tables.length > 0)
@@ -95,7 +95,7 @@ export function noteRebuild(run: DatabaseRun, inspections: Inspections): void {
 }
 
 /**
- * Call this before the files meet another build. Keepers that still run an earlier release of Feitian would not check it, so they are restarted.
+ * Call this before the data is opened by another Postgres build. Keepers of an earlier Feitian release would not check it, so they are restarted.
  * @returns the extensions that the build must have
  */
 export async function prepareMove(run: DatabaseRun, move: 'minor' | 'major' | 'newStandby' | 'newPrimary'): Promise<string[]> {
@@ -108,12 +108,12 @@ export async function prepareMove(run: DatabaseRun, move: 'minor' | 'major' | 'n
   if (nodes.length === 1 && (move === 'newPrimary' || (move === 'newStandby' && !isReplicated))) refuseUnlogged(run, inspections);
   if (move === 'newPrimary') warnOfLosses(run, inspections);
   if (move === 'major') warnOfUnlogged(run, namesIn(inspections, 'unloggedTables'));
-  // Under Patroni, all physical slots are its own.
+  // Under Patroni, all physical slots belong to Patroni, so no warning is needed.
   if (move !== 'minor' && !isReplicated) warn(run, 'This drops the physical replication slots', namesIn(inspections, 'physicalSlots'));
   return namesIn(inspections, 'extensions');
 }
 
-/** Starts all keepers anew: the standbys one by one, then the primary, after it has handed over. */
+/** Rolling restart of all keepers: the standbys one by one, then the primary, after a switchover. */
 export async function restartAll(run: DatabaseRun): Promise<void> {
   const facts = await run.look();
   const { primary } = facts;
@@ -126,7 +126,7 @@ export async function restartAll(run: DatabaseRun): Promise<void> {
   if (primary !== undefined) {
     if (standbys.length > 0) await switchTo(run, (await run.look()).synchronous ?? standbys[0]!, nodes);
     else if (run.database.isReplicated) warnOfUnlogged(run, facts.unloggedTables ?? []);
-    // For the notes of this keeper, before it is restarted.
+    // Collects the old primary's notes, which its restart would lose.
     if (standbys.length > 0 && guardsMoves()) await run.look();
     await run.deploy([primary], { restart: true });
   }

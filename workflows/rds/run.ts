@@ -1,4 +1,4 @@
-/** What all workflows of databases share: the lock, the progress, and the steps that several of them take. */
+/** What all RDS workflows share: the database's lock, progress reporting, and common steps. */
 import {
   ActivityCancellationType,
   ApplicationFailure,
@@ -29,7 +29,7 @@ import { explained } from '../root-of.ts';
 
 const retry = { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } as const;
 export const quick = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry });
-/** For what takes as long as the data needs. */
+/** Activities whose duration depends on the data size. */
 export const long = proxyActivities<Activities>({
   startToCloseTimeout: '7 days',
   heartbeatTimeout: '15 seconds',
@@ -41,13 +41,13 @@ export type Facts = Awaited<ReturnType<Activities['lookAtDatabase']>>;
 export type Inspections = Awaited<ReturnType<Activities['inspectDatabase']>>;
 type RecordChange = Parameters<Activities['changeDatabase']>[0]['change'];
 
-/** Whether this run checks what a move of the files needs and leaves behind. Runs that began before those steps existed don't. */
+/** Whether this run checks builds and warns of losses before the data moves. False when replaying runs from before this patch. */
 export const guardsMoves = (): boolean => patched('rds-guards-moves');
 
 export const failure = (type: RdsError['code'], message: string): ApplicationFailure =>
   ApplicationFailure.create({ nonRetryable: true, type, message });
 
-/** Runs `work` with the lock of the document's database. `work` returns the summary. */
+/** Runs `work` while holding the lock of the document's database. `work` returns the summary. */
 export async function withDatabase<Document extends { database: string; user: string }>(
   schema: DocumentSchema<Document>,
   given: unknown,
@@ -80,7 +80,7 @@ export class DatabaseRun {
   readonly name: string;
   readonly holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   readonly progress: DatabaseProgress;
-  /** What people should know besides the summary. */
+  /** Notes for the user, appended to the summary. */
   readonly notes = new Set<string>();
   record: Database | undefined;
   readonly #user: string;
@@ -96,7 +96,7 @@ export class DatabaseRun {
     return this.record;
   }
 
-  /** Shows a step. @returns the same for the options of its activity */
+  /** Adds a step to the progress. @returns activity options with the same summary */
   step(summary: string): { summary: string } {
     this.progress.steps.push(summary);
     this.#show();
@@ -109,7 +109,7 @@ export class DatabaseRun {
     this.#show();
   }
 
-  /** Is never cancelled, so that the workflow always knows what the record says. */
+  /** Updates the record. Not cancellable, so that the workflow always knows what the record says. */
   async change(change: RecordChange): Promise<void> {
     const summary = `record ${Object.keys(change).join(', ')}`;
     this.record = await CancellationScope.nonCancellable(() =>
@@ -119,7 +119,7 @@ export class DatabaseRun {
 
   async look(): Promise<Facts> {
     const facts = await quick.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
-    // A keeper forgets them when it is restarted.
+    // Collected here, because a keeper forgets these notes when it restarts.
     for (const note of facts.revertedSettings ?? []) this.notes.add(note);
     return facts;
   }
@@ -128,7 +128,7 @@ export class DatabaseRun {
     return guardsMoves() ? await long.inspectDatabase.executeWithOptions({ summary: 'ask what the database uses' }, [this.database]) : {};
   }
 
-  /** Adds to the result what the keepers say about the files that they have just made. */
+  /** Adds the keepers' notes on a restore or an upgrade to the result. */
   async collectNotes(): Promise<void> {
     for (const note of Object.values(await this.inspect()).flatMap((each) => each?.notes ?? [])) this.notes.add(note);
   }
@@ -142,19 +142,19 @@ export class DatabaseRun {
     return long.awaitDatabase.executeWithOptions(this.step(summary), [{ name: this.name, goal }]);
   }
 
-  /** Waits until there is a primary, and the others of `nodes` follow it. */
+  /** Waits until there is a primary, and the rest of `nodes` replicate from it. */
   async untilReady(nodes: readonly string[]): Promise<void> {
     await this.until(nodes.length > 1 ? `wait for the primary and its standbys` : 'wait for the primary', { kind: 'ready', nodes });
   }
 
-  /** @returns the versions of Postgres, in the order of the nodes */
+  /** Finds or installs the programs on each node. @returns the Postgres versions, in the order of the nodes */
   prepare(nodes: readonly string[], needs: Needs): Promise<string[]> {
     const programs = [`Postgres ${needs.version}`, ...(needs.patroni ? ['Patroni'] : []), ...(needs.pool ? ['PgBouncer'] : [])];
     const options = this.step(`find or install ${programs.join(' and ')} on ${nodes.join(', ')}`);
     return Promise.all(nodes.map((node) => agentOf(node).prepareDatabaseNode.executeWithOptions(options, [needs])));
   }
 
-  /** Lets Dayu start the keepers on these nodes. */
+  /** Has Dayu start the keepers on these nodes. */
   async deploy(nodes: readonly string[], { restart = false } = {}): Promise<void> {
     const { summary } = this.step(
       `${restart ? 'restart' : 'start'} the ${nodes.length > 1 ? 'instances' : 'instance'} on ${nodes.join(', ')}`,
@@ -162,7 +162,7 @@ export class DatabaseRun {
     const application = applicationOf(this.name);
     const version = await quick.registerDatabase.executeWithOptions({ summary: 'register the service' }, [this.database]);
     const atOnce = { canary: 0, waveSize: '100%', maxUnavailable: '100%', gate: { bakeMs: 0, healthyWithinMs: 120_000 } };
-    // Is never cancelled, because the next step needs the lock of the service.
+    // Not cancellable, because the next step needs the service's lock.
     const result: RolloutResult = await CancellationScope.nonCancellable(() =>
       executeChild('dayuRollout', {
         workflowId: rolloutWorkflowId(application, uuid4().slice(0, 6)),
@@ -174,7 +174,7 @@ export class DatabaseRun {
     if (result.outcome !== 'done' && result.outcome !== 'unchanged') throw failure('NotPossible', `the rollout was ${result.outcome}`);
   }
 
-  /** Ends the instances on these nodes, and deletes their files. A node that is down does so when it is back. */
+  /** Stops the instances on these nodes, and deletes their files. A node that is down does so when it comes back. */
   async release(nodes: readonly string[], { up }: Facts): Promise<void> {
     if (nodes.length === 0) return;
     const options = this.step(`remove the ${nodes.length > 1 ? 'instances' : 'instance'} on ${nodes.join(', ')}`);
@@ -189,7 +189,7 @@ export class DatabaseRun {
     await Promise.all(nodes.map(release));
   }
 
-  /** `isNew`: also if there is one. @returns why its trial restore failed */
+  /** `isNew`: make a base backup even if one exists. @returns why its test restore failed, or null */
   backUp({ isNew }: { isNew: boolean }): Promise<string | null> {
     return long.backUpDatabase.executeWithOptions(this.step('make a backup, and restore it as a trial'), [
       { database: this.database, isNew },
@@ -202,7 +202,7 @@ export class DatabaseRun {
   }
 }
 
-/** Runs `work`. If it fails or is cancelled, `undo` runs to its end first. */
+/** Runs `work`. If it fails or is cancelled, `undo` runs to completion before the error is rethrown. */
 export async function orUndo<T>(work: () => Promise<T>, undo: (error: unknown) => Promise<void>): Promise<T> {
   try {
     return await work();

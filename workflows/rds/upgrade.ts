@@ -1,12 +1,12 @@
 /**
- * Upgrades a database. For a minor version, the instances restart one after the other with the newer programs. For a major version:
+ * Upgrades a database. A minor upgrade is a rolling restart with the newer binaries. A major upgrade has these steps:
  *
- *  1. pg_upgrade checks the database while it runs.
- *  2. Clients are shut out, subscriptions are paused, and the standbys stop.
- *  3. The primary stops, and makes the files of the new version beside the old ones.
- *  4. The new version starts, and the standbys copy it.
- *  5. Clients are let in. Up to here, a failure brings the old version back, and no commit is lost.
- *  6. The old files are deleted when a backup of the new ones has been restored as a trial.
+ * 1. pg_upgrade checks the database while it runs.
+ * 2. Clients are shut out, subscriptions are paused, and the standbys stop.
+ * 3. The primary stops, and creates the new version's data directory next to the old one.
+ * 4. The new version starts, and the standbys copy it.
+ * 5. Clients are let in. Up to here, a failure rolls back to the old version, and no commit is lost.
+ * 6. The old data directory is deleted once a backup of the new one has passed a test restore.
  */
 import { isCancellation } from '@temporalio/workflow';
 import { servesReads } from '../../services/rds/core/build-mismatch.ts';
@@ -53,7 +53,7 @@ async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
   return `${name} runs ${describe(await run.look())}`;
 }
 
-/** Such an instance chooses its build again, also if the version stays. */
+/** An instance whose build does not match its data chooses a build again, even if the version stays the same. */
 const hasOddBuild = (inspections: Inspections): boolean => Object.values(inspections).some((each) => !servesReads(each?.inventory));
 
 const describe = ({ versions }: Facts): string => `Postgres ${[...new Set(Object.values(versions))].sort().join(' and ')}`;

@@ -1,15 +1,15 @@
-/** Where the build of Postgres on a node does not fit the files of its instance. */
+/** Detects and reports mismatches between a node's Postgres build and its data directory: collation versions and missing extensions. */
 import { quantity } from '../../base/units.ts';
 import type { Database } from '../contract.ts';
 import type { DatabaseInstance, Inventory } from '../keeper-contract.ts';
 import type { Finding } from './findings.ts';
 
-/** The collations for which the build has another version than the one that sorted the indexes. */
+/** The collations whose version in the build differs from the version that sorted the indexes. */
 export const changedCollations = (inventory: Inventory | undefined): string[] => [
   ...new Set(inventory?.collations.filter(({ recorded, actual }) => recorded !== actual).map(({ name }) => name)),
 ];
 
-/** Whether a standby answers queries as its primary does. */
+/** Whether a standby would return the same query results as its primary. */
 export const servesReads = (inventory: Inventory | undefined): boolean =>
   changedCollations(inventory).length === 0 && !inventory?.missingExtensions.length;
 

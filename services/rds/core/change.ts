@@ -1,11 +1,11 @@
-/** What a document of `rdsChange` does to a record. */
+/** Computes the effect of an `rdsChange` document on a database's record. */
 import { type Database, RdsError } from '../contract.ts';
 import type { Change, Needs } from '../work-contract.ts';
 import { settingsOf } from './postgres-settings.ts';
 
 export type Settable = Pick<Database, 'cpu' | 'memoryMiB' | 'diskBytes' | 'pool' | 'keepMs' | 'parameters' | 'users'>;
 
-/** Without a change, the present values. Errors: NotPossible. */
+/** The settings after `change`; without one, the current settings. Errors: NotPossible. */
 export function settableOf(database: Database, change: Partial<Change> = {}): Settable {
   const { cpu = database.cpu, memoryMiB = database.memoryMiB, diskBytes = database.diskBytes } = change;
   const { pool = database.pool, keepMs = database.keepMs } = change;
@@ -25,7 +25,7 @@ function usersOf({ name, users: before, revision }: Database, change: Partial<Ch
   const users = new Map(Object.entries(before));
   const unknown = (user: string): RdsError =>
     new RdsError('NotPossible', `${name} has no user ${user}; its users are ${Object.keys(before).join(', ')}`);
-  // No revision comes twice, so a user who is added again does not get an old password back.
+  // Revisions never repeat, so a user who is added again does not get an old password back.
   const password = revision + 1;
   for (const [user, access] of Object.entries(change.users ?? {})) {
     if (user === name) throw new RdsError('NotPossible', `${user} owns the database, and can only get a new password`);
@@ -40,17 +40,17 @@ function usersOf({ name, users: before, revision }: Database, change: Partial<Ch
   return Object.fromEntries(users);
 }
 
-/** The parameters of Postgres that get another value. */
+/** Names of the Postgres parameters whose values differ. */
 export function changedSettings(before: Settable, after: Settable): string[] {
   const [old, now] = [settingsOf(before), settingsOf(after)];
   return Object.keys({ ...old, ...now }).filter((name) => old[name] !== now[name]);
 }
 
-/** A keeper reads these only at its start. */
+/** A keeper reads these settings only at startup. */
 export const needsNewKeepers = (before: Settable, after: Settable): boolean =>
   before.cpu !== after.cpu || before.memoryMiB !== after.memoryMiB || before.pool !== after.pool;
 
-/** Whether a change begins to send a user's replication connections to the pool. Other changes must not fail for an old PgBouncer. */
+/** Whether a change starts routing a user's replication connections through PgBouncer. Only then does an old PgBouncer matter. */
 export function startsPoolingReplication(before: Settable, after: Settable): boolean {
   const pooled = ({ pool, users }: Settable): string[] =>
     Object.keys(users).filter((name) => pool && users[name]!.access === 'replication');
@@ -64,7 +64,7 @@ export const needsOf = ({ version, isReplicated, pool }: Pick<Database, 'version
   pool,
 });
 
-/** Which of the present nodes keep their instance. If some must go, nodes that are down go first, and the primary last. Errors: NotPossible. */
+/** The nodes that keep their instance. When scaling down, nodes that are down are dropped first, and the primary last. Errors: NotPossible. */
 export function stayingNodes(
   { name, nodes, instances }: Database,
   change: Change,

@@ -4,12 +4,12 @@ export interface Candidate {
   id: string;
   rack: string;
   hasRoom: boolean;
-  /** What services take of it. */
+  /** Memory that services use on the node. */
   usedMiB: number;
 }
 
 export interface Wanted {
-  /** Nodes with an instance that stays, and with one that goes. */
+  /** Nodes whose instance stays, and nodes whose instance is being removed. */
   staying: readonly string[];
   leaving: readonly string[];
   instances: number;
@@ -17,7 +17,7 @@ export interface Wanted {
   memoryMiB: number;
 }
 
-/** The nodes for the missing instances: in other racks if possible, then the emptiest. `nodes`: those that are up. Errors: NoRoom. */
+/** Chooses nodes for the missing instances: other racks first, then the emptiest nodes. `nodes`: the nodes that are up. Errors: NoRoom. */
 export function chooseNodes(nodes: readonly Candidate[], { staying, leaving, instances, cpu, memoryMiB }: Wanted): string[] {
   const size = `${cpu} cpu and ${memoryMiB} MiB of memory`;
   const taken = nodes.filter(({ id }) => staying.includes(id));

@@ -1,19 +1,19 @@
-/** When a database must stop growing: at its own limit, or before the disk of its node is full. Postgres crashes if it can't write its log. */
+/** Decides when a database must stop growing: at its size limit, or before its node's disk is full. Postgres crashes if it can't write WAL. */
 import { DISK_LEVELS, type DiskLevel } from '../keeper-contract.ts';
 
 const MIB = 1_048_576;
 
-/** Each level begins at this share of the limit, or when the disk has no more than this free. */
+/** A level is reached at this fraction of the size limit, or when the disk's free space drops to `freeBytes`. */
 const BEGINS: Readonly<Record<Exclude<DiskLevel, 'ok'>, { share: number; freeBytes: number }>> = {
   warning: { share: 0.8, freeBytes: 1_024 * MIB },
   readOnly: { share: 0.95, freeBytes: 512 * MIB },
   closed: { share: 1.1, freeBytes: 256 * MIB },
 };
-/** With less free space, log that can't be archived is dropped. By then nobody writes any more. */
+/** With less free space, WAL that can't be archived is dropped. By then, all writes have been stopped. */
 export const DROP_LOG_FREE_BYTES = 128 * MIB;
-/** A copy for a trial restore or an upgrade must leave this much, or it would stop the writes. */
+/** Free space that a copy for a test restore or an upgrade must leave, so that it does not make the database read-only. */
 export const ROOM_TO_SPARE_BYTES = BEGINS.readOnly.freeBytes + 128 * MIB;
-/** A level ends only with some room to spare, so that it doesn't come and go. */
+/** Hysteresis, so that the level does not flap. */
 const SPARE = { share: 0.03, freeBytes: 64 * MIB };
 
 export function diskLevel(now: { usedBytes: number; freeBytes: number }, limitBytes: number, before: DiskLevel): DiskLevel {

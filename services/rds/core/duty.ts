@@ -1,6 +1,6 @@
 import type { Database } from '../contract.ts';
 
-/** What a keeper does. When its duty changes, it stops Postgres and begins the new one. */
+/** What a keeper should do: stay stopped (`rest`), run Postgres, or upgrade it. When the duty changes, the keeper stops Postgres first. */
 export type Duty =
   | { kind: 'rest' }
   | { kind: 'run'; version: number; isReplicated: boolean }

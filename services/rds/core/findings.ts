@@ -1,4 +1,4 @@
-/** What is wrong with a database, for people, each with what to do. */
+/** A database's health problems, each with advice for the user. */
 import { formatBytes } from '../../base/units.ts';
 import { applicationOf, type Database } from '../contract.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';

@@ -1,26 +1,26 @@
-/** What a workflow waits for, judged by what the keepers say. */
+/** The conditions that workflows wait for, evaluated from the keepers' statuses. */
 import type { Database } from '../contract.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 
 export type Goal =
-  /** A primary has applied the record, and the others of `nodes` follow it. `on`: it must be this node. */
+  /** A primary has applied the record, and the rest of `nodes` replicate from it. `on`: the node that must be the primary. */
   | { kind: 'ready'; nodes: readonly string[]; on?: string }
   | { kind: 'synchronous'; node: string }
   | { kind: 'resting'; nodes: readonly string[] }
-  /** The upgrade on this node has ended, well or not. */
+  /** The upgrade on this node has ended, successfully or not. */
   | { kind: 'upgraded'; node: string };
 
-/** `isWork`: it takes as long as the data needs. `isProblem`: something has failed, and is tried again. */
+/** Why a goal is not reached. `isWork`: work that scales with the data is in progress. `isProblem`: a step has failed and is being retried. */
 export interface Waiting {
   why: string;
   isWork?: boolean;
   isProblem?: boolean;
 }
 
-/** A standby with more to apply would hold up a switchover, and answer with old data. */
+/** A standby with more replay lag would delay a switchover, and serve stale reads. */
 export const LAG_BYTES_MAX = 64 * 1_048_576;
 
-/** Undefined also while two say that they are, which lasts a moment. */
+/** Undefined if no instance is the primary, and also during the brief period in which two claim to be. */
 export function primaryOf(instances: readonly DatabaseInstance[]): DatabaseInstance | undefined {
   const primaries = instances.filter(({ state }) => state === 'primary');
   return primaries.length === 1 ? primaries[0] : undefined;

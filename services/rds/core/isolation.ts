@@ -1,6 +1,6 @@
 /**
- * A primary that reaches Nuwa and its clients, but none of its standbys, keeps its lock and confirms no commit. Patroni does not fail over then. So the keeper
- * gives up, as long as Patroni still names the synchronous standby, which it does until `wal_sender_timeout`.
+ * Detects a primary that is partitioned from all its standbys, but still reaches Nuwa. It keeps its leader lock yet confirms no commit, so Patroni
+ * does not fail over. The keeper must then kill it while Patroni still names a synchronous standby: before `wal_sender_timeout`.
  */
 
 /** Standbys reply every 2 s. */
@@ -14,7 +14,7 @@ export interface Replies {
 export const noteReplies = (before: Replies | undefined, text: string | null, nowMs: number): Replies =>
   before?.text === text ? before : { text, sinceMs: nowMs };
 
-/** With fewer than three instances, the primary goes on alone. */
+/** With fewer than three instances, the primary continues without standbys, so it never counts as isolated. */
 export function isIsolated(
   { sinceMs }: Replies,
   standbys: readonly { isSynchronous: boolean }[],

@@ -1,8 +1,8 @@
-/** Reads what Postgres writes, line by line: hides passwords, and finds the events that no query can tell. */
+/** Filters Postgres's log output line by line: redacts passwords, and detects events that no query can report. */
 
 export type LogEvent = 'slowStatement' | 'cancelledWait' | 'logIsGone';
 
-/** The prefix is Postgres's default. Further lines of a message begin with a tab, so the text of a statement can't pass for an event. */
+/** Postgres's default line prefix. Continuation lines begin with a tab, so a statement's text can't be mistaken for an event. */
 const MESSAGE = /^\d{4}-\d\d-\d\d [^[]*\[\d+\] ([A-Z]+): {2}(.*)$/s;
 const EVENTS: readonly [LogEvent, RegExp][] = [
   ['slowStatement', /^LOG duration: /],
@@ -12,16 +12,16 @@ const EVENTS: readonly [LogEvent, RegExp][] = [
     /^FATAL could not (receive data from WAL stream|start WAL streaming): .*(has already been removed|can no longer access replication slot)/,
   ],
 ];
-/** In `alter role`, `create subscription`, `dblink` and the like. The value may stand on a later line. */
+/** Passwords in `alter role`, `create subscription`, `dblink` and the like. The value may be on a later line. */
 const PASSWORD = /password(?! authentication failed| does not match)|:\/\/[^\s:/@]+:(?=[^\s@/]+@)/i;
 
-/** Answers to the keeper and to Patroni, which ask several times a second while Postgres starts or stops. */
+/** Responses to the health checks of the keeper and Patroni, several per second while Postgres starts or stops. */
 const NOISE = /\] FATAL: {2}the database system is (starting up|shutting down)$|^\/\S+:\d+ - (\w+ connections|no response)$/;
 
 export class LogReader {
   #isHiding = false;
 
-  /** @returns the line to write, if any. A message ends at its first password. */
+  /** @returns the line to log, if any. A message is cut off at its first password. */
   read(line: string): { text: string | undefined; event: LogEvent | undefined } {
     if (this.#isHiding && line.startsWith('\t')) return { text: undefined, event: undefined };
     if (NOISE.test(line)) return { text: undefined, event: undefined };

@@ -1,8 +1,8 @@
-/** The record of a new database: an empty one, or a restored one. */
+/** Builds the record of a new database, empty or restored. */
 import { type Database, RdsError, SIZE_DEFAULT, VERSION_DEFAULT } from '../contract.ts';
 import type { Create, Restore } from '../work-contract.ts';
 
-/** A record without what only the cluster can decide. */
+/** A record without the fields that are assigned on creation: id, nodes and ports. */
 export type Draft = Omit<Database, 'id' | 'nodes' | 'port' | 'readPort' | 'createdAtMs'> & { port?: number | undefined };
 
 export function emptyDraft({ database: name, user: _, ...given }: Create): Draft {
@@ -11,10 +11,10 @@ export function emptyDraft({ database: name, user: _, ...given }: Create): Draft
   return { ...chosen, name, revision: 1, state: 'creating', isReplicated: chosen.instances > 1, users, build: 1 };
 }
 
-/** A database that is restored under its own name takes the place of the removed one, with its address and passwords. */
+/** A database that is restored under its own name replaces the removed one, and inherits its address and passwords. */
 export const takesPlaceOf = (name: string, source: Pick<Database, 'name'>): boolean => name === source.name;
 
-/** `version`: of the backup, which may be older than that of the source. */
+/** `version`: the backup's major version, which may be older than the source's current one. */
 export function restoredDraft({ from: _, to, ...given }: Restore, source: Database, version: number): Draft {
   const { id, name, backups, instances, cpu, memoryMiB, diskBytes, pool, keepMs, parameters } = source;
   const draft = emptyDraft({
@@ -39,7 +39,7 @@ export function restoredDraft({ from: _, to, ...given }: Restore, source: Databa
 
 export const momentOf = (to: Restore['to']): number | 'latest' => (to === 'latest' ? to : Date.parse(to));
 
-/** One name may have stood for several databases. The source is the newest one that existed at the moment, and was ever open. Errors: UnknownDatabase. */
+/** A name may have been reused. The source is the newest database that existed at that time and was ever open. Errors: UnknownDatabase. */
 export function sourceOf(all: readonly Database[], from: string, moment: number | 'latest'): Database {
   const named = all
     .filter(({ name, id, state }) => state !== 'creating' && (name === from || id === from))

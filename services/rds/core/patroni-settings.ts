@@ -1,4 +1,4 @@
-/** What Patroni is told: the settings that all instances share in Nuwa, and the file of one instance. */
+/** Patroni's configuration: the dynamic settings that all instances share in Nuwa, and the file of one instance. */
 import { ADMIN, type Database } from '../contract.ts';
 import { REPLICATOR, settingsOf } from './postgres-settings.ts';
 
@@ -6,12 +6,12 @@ import { REPLICATOR, settingsOf } from './postgres-settings.ts';
 const SHARED =
   /^(wal_level|hot_standby|wal_keep_size|wal_log_hints|track_commit_timestamp|max_(connections|wal_senders|prepared_transactions|locks_per_transaction|replication_slots|worker_processes))$/;
 
-/** Each major version is a group of its own, because its files have another identifier. */
+/** Each major version is a separate Patroni cluster, because its data directory has another system identifier. */
 export const scopeOf = ({ id, version }: Pick<Database, 'id' | 'version'>): string => `${id}-${version}`;
 
 export function sharedSettings(database: Database): object {
   return {
-    // The shortest lock that Patroni allows. A primary that can't renew it stops after `loop_wait` and twice `retry_timeout`.
+    // The shortest leader lock that Patroni allows. A primary that can't renew it stops after `loop_wait` plus twice `retry_timeout`.
     ttl: 20,
     loop_wait: 2,
     retry_timeout: 4,
@@ -20,11 +20,11 @@ export function sharedSettings(database: Database): object {
     primary_stop_timeout: 15,
     // A commit is confirmed when a standby has it, and only that standby can take over.
     synchronous_mode: true,
-    // With two instances, the primary goes on alone. Its standby can't take over until it has caught up.
+    // With two instances, the primary continues without its standby, which can't take over until it has caught up.
     synchronous_mode_strict: database.instances > 2,
-    // The synchronous standby has every confirmed commit, however much other log it lacks.
+    // The synchronous standby has every confirmed commit, however much other WAL it lacks.
     maximum_lag_on_failover: Number.MAX_SAFE_INTEGER,
-    // While Nuwa is away, the primary goes on as long as all others answer it.
+    // While Nuwa is unavailable, the primary continues as long as all other instances answer it.
     failsafe_mode: true,
     ignore_slots: [{ type: 'logical' }],
     postgresql: {
@@ -38,14 +38,14 @@ export function sharedSettings(database: Database): object {
 
 export interface PatroniPlace {
   node: string;
-  /** `host:port` of Postgres and of Patroni's own interface: where they listen, and where other nodes reach them. */
+  /** `host:port` of Postgres and of Patroni's REST API: where they listen, and where other nodes reach them. */
   postgres: { listen: string; connect_address: string };
   api: { listen: string; connect_address: string };
-  /** `login`: `user:password`. */
+  /** `login` is `user:password`. */
   zookeeper: { hosts: readonly string[]; path: string; login: string };
   bin: string;
   dataDir: string;
-  /** Paths for the keeper's settings, its access rules, the socket, and a file in which Patroni keeps passwords. */
+  /** Paths of the keeper's settings, the `pg_hba` rules, the socket directory, and Patroni's `pgpass` file. */
   files: { settings: string; rules: string; sockets: string; passwords: string };
   passwords: { admin: string; replicator: string; patroni: string };
   hasData: boolean;
@@ -53,7 +53,7 @@ export interface PatroniPlace {
 
 export function patroniFile(database: Database, place: PatroniPlace): object {
   const { node, files, passwords } = place;
-  // The keeper makes the first files. Patroni must never begin an empty database in the place of a lost one.
+  // The keeper initializes the data directory. Patroni must never bootstrap an empty database to replace a lost one.
   const bootstrap = { dcs: sharedSettings(database), method: 'never', never: { command: 'false' } };
   return {
     name: node,
@@ -83,7 +83,7 @@ export function patroniFile(database: Database, place: PatroniPlace): object {
       basebackup: [{ checkpoint: 'fast' }],
     },
     watchdog: { mode: 'off' },
-    // 0 would mean never.
+    // A priority of 0 would mean never synchronous.
     tags: { sync_priority: database.nextPrimary === node ? 2 : 1 },
   };
 }

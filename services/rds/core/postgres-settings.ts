@@ -1,11 +1,11 @@
-/** The settings of Postgres for a database, and who may connect. */
+/** A database's Postgres settings and `pg_hba` rules. */
 import { SHARED_MEMORY_SETTINGS } from '../../base/postgres-memory.ts';
 import { ADMIN, type Database } from '../contract.ts';
 import type { DiskLevel } from '../keeper-contract.ts';
 
 export type Settings = Readonly<Record<string, string>>;
 
-/** The user of the standbys. */
+/** The user that standbys replicate as. */
 export const REPLICATOR = 'feitian_replicator';
 const MIB = 1_048_576;
 
@@ -20,7 +20,7 @@ export function settingsOf({ memoryMiB, diskBytes, parameters }: Pick<Database, 
     effective_cache_size: megabytes((3 * memoryMiB) / 4),
     max_wal_size: megabytes(Math.min(diskMiB / 8, 8_192)),
     min_wal_size: '32MB',
-    // A standby or a slot that nobody reads keeps no more log than this.
+    // Limits the WAL that an inactive standby or slot can retain.
     max_slot_wal_keep_size: megabytes(diskMiB / 4),
     temp_file_limit: megabytes(diskMiB / 4),
     log_min_duration_statement: '1s',
@@ -32,7 +32,7 @@ export function settingsOf({ memoryMiB, diskBytes, parameters }: Pick<Database, 
     wal_sender_timeout: '12s',
     wal_receiver_timeout: '10s',
     wal_receiver_status_interval: '2s',
-    // Otherwise the primary cleans up rows that long queries on a standby still need, and they are cancelled.
+    // Otherwise the primary vacuums rows that long queries on a standby still need, and those queries are cancelled.
     hot_standby_feedback: 'on',
     ...parameters,
     wal_level: 'logical',
@@ -40,11 +40,11 @@ export function settingsOf({ memoryMiB, diskBytes, parameters }: Pick<Database, 
     wal_keep_size: '32MB',
     max_wal_senders: '10',
     hot_standby: 'on',
-    // A standby keeps its log until the primary has archived it, so that a failover leaves no gap.
+    // A standby keeps its WAL until the primary has archived it, so that a failover leaves no gap.
     archive_mode: 'always',
-    // The most that is lost with the disks of all instances.
+    // Bounds the data loss if the disks of all instances are lost.
     archive_timeout: '60s',
-    // The keeper reads the messages.
+    // The keeper parses the log messages.
     lc_messages: 'C',
     log_parameter_max_length: '0',
   };
@@ -59,7 +59,7 @@ export function settingsText(settings: Settings): string {
     .join('');
 }
 
-/** Only Postgres's own user can reach the socket. PgBouncer passes clients on through it. */
+/** The `pg_hba` rules. Only Postgres's own user can reach the unix socket; PgBouncer forwards clients through it. */
 export function accessRules(isClosed: boolean): string {
   const clients = isClosed ? 'reject' : 'scram-sha-256';
   return [

@@ -1,4 +1,4 @@
-/** The text of `postgresql.auto.conf`, in which Postgres stores what `alter system` sets: one line `name = 'value'` for each parameter. */
+/** Parses `postgresql.auto.conf`, in which Postgres stores `alter system` settings as lines of `name = 'value'`. */
 import { parameterProblem } from './parameters.ts';
 
 export interface SystemSetting {
@@ -15,12 +15,12 @@ export function parseSystemSettings(text: string): SystemSetting[] {
   }));
 }
 
-/** Parameters that Feitian sets, such as `port` or `archive_command`, would lead another server to the places of this one. */
+/** Whether a setting may be copied to another server. Those that Feitian manages, such as `port` or `archive_command`, are per server. */
 export const isCarried = ({ name }: SystemSetting): boolean => parameterProblem(name, '') === undefined;
 
 export const systemSettingsText = (settings: readonly SystemSetting[]): string => settings.map(({ line }) => `${line}\n`).join('');
 
-/** @returns a note about those that are not carried, if there are any */
+/** @returns a note about the settings that are not carried over, if there are any */
 export function notesOnLeftOut(settings: readonly SystemSetting[]): string[] {
   const names = settings.filter((each) => !isCarried(each)).map(({ name }) => name);
   return names.length === 0 ? [] : [`Settings of "alter system" are left out, because Feitian sets them: ${names.join(', ')}`];

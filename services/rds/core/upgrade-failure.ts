@@ -1,15 +1,15 @@
-/** Explains a failure of pg_upgrade, whose own output begins with its progress and ends with the paths of files that are about to be deleted. */
+/** Extracts the cause of a pg_upgrade failure. Its raw output is mostly progress lines and paths of files that are about to be deleted. */
 
-/** Lines of its output, of the lists of objects that it writes, and of the logs of the programs that it runs. */
+/** Lines of pg_upgrade's output, of the object lists that it writes, and of the logs of the programs that it runs. */
 export interface UpgradeOutput {
   output: readonly string[];
   lists: readonly string[];
-  /** By the name of the file. */
+  /** By file name. */
   logs: ReadonlyMap<string, readonly string[]>;
 }
 
 const LINES_MAX = 20;
-/** Checks, with their results at the end of the line, and what is said about every failure. */
+/** Lines to drop: checks with their results, and boilerplate that follows every failure. */
 const PROGRESS =
   /( ok|fatal|warning|\*failure\*) *$|^-*$|^(Performing|Checking|Failure, exiting|Consult the last|the probable cause)|pg_upgrade_output\.d/;
 /** Postgres logs a bad setting at the level LOG. */
@@ -17,7 +17,7 @@ const ERROR = /(?:ERROR|FATAL|LOG(?=: +(?:invalid value|unrecognized configurati
 const FILE_FOLLOWS = /[^.]*\bin the file:/g;
 
 export function explainUpgradeFailure({ output, lists, logs }: UpgradeOutput): string {
-  // Other logs have errors that are no failures, such as that of a server that runs already.
+  // Read only the logs that the output names. Others contain harmless errors, such as that a server is already running.
   const named = [...logs].flatMap(([name, lines]) =>
     output.some((line) => line.startsWith('Consult') && line.includes(name)) ? lines : [],
   );
@@ -38,7 +38,7 @@ export function explainUpgradeFailure({ output, lists, logs }: UpgradeOutput): s
 }
 
 function adviceFor(error: string, object: string | undefined): string {
-  // Such as `pg_attver`: which recent minor versions add to columns.
+  // For example `pg_attver`, a column option that recent minor versions add.
   if (/^unrecognized parameter/.test(error))
     return 'The present build has written an option that the build of the new version does not know yet. Install the newest minor release of the new version on all its nodes, from the same source as the present one, and upgrade again';
   if (/configuration parameter|for parameter/.test(error))

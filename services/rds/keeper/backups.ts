@@ -1,7 +1,7 @@
 /**
- * The backups of a running instance. The primary archives its log, makes a base backup each day, and restores the newest one each week as a trial.
+ * The backups of a running instance. The primary archives its WAL, makes a base backup daily, and test-restores the newest one weekly.
  *
- * A standby keeps each file of its log until the primary has archived it. If it takes over, it archives what is left, so a failover leaves no gap.
+ * A standby keeps each WAL file until the primary has archived it. If it is promoted, it archives the rest, so a failover leaves no gap.
  */
 import { existsSync } from 'node:fs';
 import type { z } from 'zod';
@@ -24,13 +24,13 @@ import { restoreInto } from './make-data.ts';
 import { stateOf } from './postmaster-file.ts';
 import { verifyCopy } from './verify-copy.ts';
 
-/** Beside the data directory, which Patroni copies and empties. */
+/** Directory for archive requests. It is outside the data directory, which Patroni copies and empties. */
 export const REQUESTS = '../log-requests';
 
 const CHECK_FILE = 'check.json';
 const buildFile = (version: number): string => `build-${version}.json`;
 const CHECK_EVERY_MS = { passed: 7 * 86_400_000, failed: 3_600_000 };
-/** Less than the time that Postgres's command waits for an answer. */
+/** Less than the time that Postgres's `archive_command` waits for an answer. */
 const STANDBY_WAIT = { ms: 55_000, everyMs: 500 };
 
 export interface BackupsOptions {
@@ -39,9 +39,9 @@ export interface BackupsOptions {
   store: BackupStore;
   socket: Socket;
   bin: string;
-  /** Aborts when the instance begins to stop. A trial restore that ends then has not failed. */
+  /** Aborts when the instance begins to stop. A test restore that is interrupted by this does not count as failed. */
   signal: AbortSignal;
-  /** What the primary says about itself, if it answers. */
+  /** The primary's status, if it answers. */
   primary(): Promise<DatabaseInstance | undefined>;
 }
 
@@ -54,11 +54,11 @@ export class InstanceBackups {
   #archiver: Archiver | undefined;
   #firstFlush: Promise<void> | undefined;
   #status: ArchiveStatus = {};
-  /** Null: there has been none. Undefined: not read yet. */
+  /** The last test restore. Null if there has been none; undefined if not read yet. */
   #check: z.output<typeof checkSchema> | null | undefined;
   #checking: Promise<void> | undefined;
   #checkedBaseAtMs: number | undefined;
-  /** The record of the build that is in the store, or on its way there. */
+  /** The build record that is stored, or being stored, with the backups. */
   #build: { text: string; storing: Promise<void> } | undefined;
   /** The last segment that the primary is known to have archived. */
   #primaryArchived = '';
@@ -77,10 +77,10 @@ export class InstanceBackups {
     return this.#archiver && { ...this.#status, ...(this.#check ? { check: this.#check } : {}) };
   }
 
-  /** Call this after each look at Postgres. */
+  /** Call this after each poll of Postgres. Starts or stops the archiver, and starts a test restore if one is due. */
   follow(isStandby: boolean): void {
     if (isStandby) return void this.#stopArchiver();
-    // Postgres counts its minute from its promotion. With one failover after the other, it would never close a file of its log.
+    // Flush once, because `archive_timeout` restarts at promotion. With back-to-back failovers, Postgres would never switch a segment.
     this.#firstFlush ??= this.#ensureArchiver()
       .flush()
       .catch((error) => this.#options.surroundings.log.info({ error: messageOf(error) }, 'archive.not_flushed'));
@@ -92,7 +92,7 @@ export class InstanceBackups {
         .finally(() => (this.#checking = undefined));
   }
 
-  /** Of the primary: lets a restore choose the same build. Without the record it takes the newest one, so a failure is only logged. */
+  /** Primary only: stores the build record, so that a restore can choose the same build instead of the newest. A failure is only logged. */
   storeBuild(build: BuildRecord): Promise<void> {
     const { surroundings, database, store } = this.#options;
     const text = JSON.stringify(build);
@@ -112,7 +112,7 @@ export class InstanceBackups {
     return this.#unlessFailing(this.#ensureArchiver().flush());
   }
 
-  /** `isNew`: also if there is one. @returns why its trial restore failed. Errors: BackupFailed. */
+  /** `isNew`: make a base backup even if one exists. @returns why its test restore failed. Errors: BackupFailed. */
   async backUp(isNew: boolean): Promise<string | undefined> {
     await this.#unlessFailing(this.#ensureArchiver().backUp(isNew));
     while (this.#checking) await this.#checking;
@@ -123,13 +123,13 @@ export class InstanceBackups {
     return this.#check?.problem;
   }
 
-  /** After Postgres has stopped, because it hands over the end of its log while it stops. */
+  /** Call this after Postgres has stopped, because it archives its last WAL during shutdown. */
   async stop(): Promise<void> {
     this.#stopping.abort(new Error('the instance stops'));
     await Promise.all([this.#stopArchiver(), this.#answering, this.#checking]);
   }
 
-  /** The archiver would wait for ever for a store that is away. */
+  /** Waits for `work`, but fails if archiving keeps failing. The archiver itself would wait forever for an unreachable store. */
   async #unlessFailing(work: Promise<void>): Promise<void> {
     const over = new AbortController();
     const startedMs = performance.now();
@@ -137,7 +137,7 @@ export class InstanceBackups {
       while (!over.signal.aborted) {
         await pause(1_000, over.signal);
         const { problem } = this.#status;
-        // A problem from before may be over, and Postgres tries again within some seconds.
+        // An earlier problem may be over, so give Postgres some seconds to retry.
         if (problem && !problem.isBase && performance.now() - startedMs > 10_000) throw new Error(problem.message);
       }
     };
@@ -156,7 +156,7 @@ export class InstanceBackups {
       if (!isCovered(file, this.#primaryArchived))
         this.#primaryArchived = (await this.#options.primary().catch(() => undefined))?.archived ?? '';
       if (isCovered(file, this.#primaryArchived)) return 'ok';
-      // A Postgres that stops waits for the answer.
+      // Fail at once during shutdown, because Postgres waits for the answer.
       if ((await stateOf(this.#dataDir))?.state === 'stopping' || performance.now() > untilMs)
         throw new Error('the primary has not archived this file yet, so the standby keeps it');
       await pause(STANDBY_WAIT.everyMs, this.#stopping.signal);
@@ -199,7 +199,7 @@ export class InstanceBackups {
     this.#check = (await readJson(this.#options.store, CHECK_FILE, checkSchema)) ?? null;
   }
 
-  /** Restores the newest moment, and verifies it. */
+  /** Restores the latest state into a scratch directory, and verifies it. */
   async #tryRestore(): Promise<void> {
     const { surroundings, database, store, bin } = this.#options;
     const { home, log } = surroundings;
@@ -224,12 +224,12 @@ export class InstanceBackups {
   }
 }
 
-/** Without this file the archiver writes nothing, because the directory may be a disk that is not mounted. */
+/** Writes the archive's marker file. Without it the archiver writes nothing, because the directory may be an unmounted disk. */
 export const claimStore = (store: BackupStore, { id }: Database): Promise<void> => writeJson(store, MARKER, { clusterDir: id });
 
-/** Undefined for backups that have no such record. */
+/** Undefined if the backups have no build record. */
 export const storedBuild = (store: BackupStore, version: number): Promise<BuildRecord | undefined> =>
   readJson(store, buildFile(version), buildRecordSchema);
 
-/** Whether a standby can drop a file. The primary archives in order. The history of a timeline is repeated in that of the next one. */
+/** Whether a standby can drop a WAL file. The primary archives in order, and each history file repeats the previous one. */
 const isCovered = (file: string, archived: string): boolean => !isSegment(file) || placeOf(file) <= placeOf(archived);

@@ -1,6 +1,7 @@
 /**
- * Keeps clients away from a running instance until its build of Postgres is known to fit its files. Files meet another build through an upgrade, a restore, a
- * standby that takes over, or an update of the node. All of these pass here. A primary rebuilds what does not fit. A standby can't, so it serves no reads.
+ * Keeps clients out of a running instance until its Postgres build is known to match its data directory (collations, extensions). The build can
+ * change through an upgrade, a restore, a failover or an update of the node. On a mismatch, a primary rebuilds its indexes. A standby can't, so it
+ * serves no reads.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { adoptCollations, hasOtherVersions } from '../../archive/client.ts';
@@ -20,7 +21,7 @@ import { copySystemSettings, readSystemSettings, syncSystemSettings } from './sy
 
 export type Role = 'primary' | 'standby';
 
-/** The files of a standby change when its primary begins to use a collation, or rebuilds indexes. */
+/** A standby checks more often: its files change when the primary starts to use a collation, or rebuilds indexes. */
 const CHECK_EVERY_MS: Readonly<Record<Role, number>> = { primary: 30_000, standby: 4_000 };
 /** Gives the standbys time to close before rebuilt indexes reach them. */
 const STANDBYS_CLOSE_MS = CHECK_EVERY_MS.standby + 2_000;
@@ -32,7 +33,7 @@ export interface GuardOptions {
   database(): Database;
   /** Called with each inventory that differs from the last one. */
   onInventory(inventory: Inventory): Promise<void>;
-  /** Takes back settings of `alter system` with which Postgres would not start again. */
+  /** Reverts `alter system` settings with which Postgres would not start again. */
   trySettings(): Promise<void>;
   signal: AbortSignal;
 }
@@ -41,7 +42,7 @@ export class BuildGuard {
   /** Why the last check or rebuild failed. */
   problem: string | undefined;
   rebuiltIndexes = 0;
-  /** Postgres starts subscriptions at once after a failover, before the keeper can pause them. */
+  /** Subscriptions that ran before a rebuild. After a failover, Postgres starts them before the keeper can pause them. */
   doubtfulSubscriptions: string[] | undefined;
   readonly #options: GuardOptions;
   #inventory: Inventory | undefined;
@@ -65,15 +66,15 @@ export class BuildGuard {
     return this.#checked?.role === 'standby' ? !servesReads(this.#inventory) : changedCollations(this.#inventory).length > 0;
   }
 
-  /** Whether the routers may lead here. After a rebuild has failed they do, so that the administrator can remove its cause. */
+  /** Whether the routers may send clients here. After a failed rebuild they may, so that the administrator can fix its cause. */
   admits(role: Role): boolean {
     return this.#checked?.role === role && (!this.isClosed || (role === 'primary' && this.problem !== undefined));
   }
 
-  /** Call this in each round while Postgres has a role. */
+  /** Call this in each round while Postgres is a primary or a standby. */
   async checkIfDue(role: Role): Promise<void> {
     const { surroundings, database } = this.#options;
-    // Patroni may have started Postgres again, with libraries that were updated meanwhile.
+    // Patroni may have restarted Postgres, with libraries that were updated meanwhile.
     const pid = (await stateOf(surroundings.home.at(database().version)))?.pid;
     if (pid !== this.#pid) [this.#pid, this.#checked] = [pid, undefined];
     const isDue = role !== this.#checked?.role || performance.now() - this.#checked.atMs > CHECK_EVERY_MS[role];
@@ -84,20 +85,20 @@ export class BuildGuard {
     });
   }
 
-  /** Of a standby that is about to take over. */
+  /** Copies the primary's `alter system` settings to a standby that is about to take over. */
   async copySettings(): Promise<void> {
     const { surroundings, socket, database } = this.#options;
     await copySystemSettings(surroundings.home, database().version, socket, passwordOf(surroundings.key, database(), ADMIN));
   }
 
-  /** Checks run one after the other, so that an old result never replaces a new one. */
+  /** Checks are serialized, so that an old result never replaces a new one. */
   check(role: Role): Promise<Inventory> {
     const checking = this.#checking.then(() => this.#check(role));
     this.#checking = checking.catch(() => {});
     return checking;
   }
 
-  /** Of a primary, once its clients are shut out if `isClosed`: rebuilds indexes, and pauses or resumes subscriptions. @returns whether it is fit for clients */
+  /** Primary only: rebuilds indexes, and pauses or resumes subscriptions. If `isClosed`, shut out clients first. @returns whether it is ready */
   async prepare({ state, nextPrimary, nodes }: Database): Promise<boolean> {
     const { surroundings, socket, signal } = this.#options;
     if (this.#checked?.role !== 'primary') return false;
@@ -123,7 +124,7 @@ export class BuildGuard {
     const { surroundings, socket, database, onInventory, trySettings } = this.#options;
     const [{ home }, { version }] = [surroundings, database()];
     const read = async (): Promise<string> => systemSettingsText(await readSystemSettings(home, version));
-    // Before they reach the standbys and the backups.
+    // Test new settings before they reach the standbys and the backups.
     if ((await read()) !== this.#systemSettings) await trySettings();
     const systemSettings = await read();
     await syncSystemSettings(home, version, socket, role === 'primary');

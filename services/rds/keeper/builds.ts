@@ -1,4 +1,4 @@
-/** Which build of Postgres an instance runs. Another one may lack extensions or sort differently, so it changes only with an upgrade, or when it is gone. */
+/** Pins the Postgres build of an instance. Another may lack extensions or sort differently, so it changes only on upgrade, or if it is missing. */
 import { readFile } from 'node:fs/promises';
 import { hasCode } from '../../base/errors.ts';
 import type { BuildRecord, Inventory } from '../keeper-contract.ts';
@@ -8,7 +8,7 @@ import { writeOwn } from './home.ts';
 
 const CHOICES_FILE = 'build.json';
 const INVENTORY_FILE = 'inventory.json';
-/** An upgrade that fails returns to one of these. */
+/** How many earlier choices are remembered. A failed upgrade returns to one of them. */
 const EARLIER_MAX = 3;
 
 interface Choice {
@@ -27,7 +27,7 @@ export class Builds {
     this.#build = build;
   }
 
-  /** What the files needed when the instance last ran. */
+  /** The inventory from the instance's last run. */
   inventory(): Promise<Inventory | undefined> {
     return this.#read(INVENTORY_FILE);
   }
@@ -36,7 +36,7 @@ export class Builds {
     return writeOwn(this.#surroundings.home, INVENTORY_FILE, JSON.stringify(inventory));
   }
 
-  /** `source`: for an instance without files, the build that its files will come from. Errors: ProgramMissing. */
+  /** `source`: for an instance without data, the build of the server that its data will come from. Errors: ProgramMissing. */
   async choose(version: number, tools: boolean, source?: BuildRecord): Promise<PostgresBuild> {
     const { home, programs } = this.#surroundings;
     const build = this.#build;
@@ -45,7 +45,7 @@ export class Builds {
     const kept = choices.find((each) => each.build === build && (each.version ?? version) === version);
     const preferred = source?.bin ?? kept?.bin;
     const { extensions } = source?.inventory ?? (await this.inventory()) ?? {};
-    // A missing extension is reported when Postgres runs. It does not keep the rest of the database down.
+    // A missing extension is reported once Postgres runs. It must not keep the rest of the database down.
     const found = await programs.postgres({ version, tools, extensions }, preferred).catch((error) => {
       if (!hasCode(error, 'ProgramMissing') || !extensions?.length) throw error;
       return programs.postgres({ version, tools }, preferred);

@@ -8,7 +8,7 @@ import type { RunningInstance } from './running.ts';
 
 const FILE = 'trial.conf';
 
-/** Lets Postgres read the settings without starting. @returns whether those of `changed` need a restart. Errors: InvalidParameter. */
+/** Has Postgres validate the settings without starting. @returns whether any of `changed` needs a restart. Errors: InvalidParameter. */
 export async function checkParameters(
   starter: Starter,
   { bin, socket }: Pick<RunningInstance, 'bin' | 'socket'>,

@@ -1,4 +1,4 @@
-/** The programs that a keeper starts. Their output goes through the keeper, which reads it. */
+/** Child processes of a keeper. Their output passes through the keeper, which redacts it and watches it for events. */
 import { spawn } from 'node:child_process';
 import { basename } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -8,10 +8,10 @@ import type { Home } from './home.ts';
 
 export interface Child {
   readonly pid: number | undefined;
-  /** Resolves with its exit code, or null after a signal, when it has ended. */
+  /** Resolves with the exit code, or with null after a signal. */
   readonly ended: Promise<number | null>;
   signal(signal: NodeJS.Signals): void;
-  /** An error with its last lines. `what`: such as `Postgres has ended`. */
+  /** Builds an error from the last lines of output. `what` is a prefix such as `Postgres has ended`. */
   failure(what: string): RdsError;
 }
 
@@ -26,14 +26,14 @@ export interface Starter {
 }
 
 const LINES_KEPT = 30;
-/** Processes that it has started may keep its output open. */
+/** How long to wait for output after the exit. The child's own children may keep the pipes open. */
 const LAST_OUTPUT_MS = 200;
 const TROUBLE = /\b(FATAL|PANIC|ERROR|error|fatal)\b/;
 
 export function startChild({ home, output }: Starter, [command, ...args]: readonly string[], env: Record<string, string> = {}): Child {
   const { PATH, FEITIAN_LAUNCH_ID } = process.env;
   const child = spawn(command!, args, {
-    // Some programs ask for its path, and enter it again.
+    // Some programs resolve their working directory's path and enter it again, so it must be accessible.
     cwd: home.sockets,
     env: { PATH, FEITIAN_LAUNCH_ID, HOME: home.at(''), LC_ALL: 'C', TZ: 'UTC', ...env },
     stdio: ['ignore', 'pipe', 'pipe'],

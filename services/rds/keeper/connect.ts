@@ -3,15 +3,15 @@ import { ADMIN } from '../contract.ts';
 
 export type Sql = postgres.Sql;
 
-/** Where a Postgres on this node has its socket. */
+/** The directory and port of a local Postgres's unix socket. */
 export interface Socket {
   sockets: string;
   port: number;
-  /** For one on another node, whose host is in `sockets`. */
+  /** For a Postgres on another node, whose host name is then in `sockets`. */
   password?: string;
 }
 
-/** The keeper's own changes wait for no standby: the next primary makes them again. Nothing that people have set for their sessions applies. */
+/** The keeper's own changes wait for no standby, because the next primary repeats them. Session defaults set by users are overridden. */
 const SESSION = {
   application_name: 'feitian',
   synchronous_commit: 'local',
@@ -48,7 +48,7 @@ export async function withSql<T>({ sockets, port, password }: Socket, use: (sql:
   }
 }
 
-/** The same place for the archiver. */
+/** The same connection as a URL, for the archiver. */
 export const urlOf = ({ sockets, port }: Socket): string =>
   `postgres://${ADMIN}@localhost/postgres?${new URLSearchParams({ host: sockets, port: String(port), ...SESSION })}`;
 
@@ -57,7 +57,7 @@ export const inDatabaseAt =
   <T>(name: string, use: (sql: Sql) => Promise<T>): Promise<T> =>
     withSql(socket, use, name);
 
-/** Of the databases that accept connections. The limit -2 marks one that `drop database` has begun to delete. */
+/** Names of the databases that accept connections. The limit -2 marks a database that `drop database` has begun to delete. */
 export async function databaseNames(socket: Socket): Promise<string[]> {
   const rows = await withSql(socket, (sql) => sql`select datname from pg_database where datallowconn and datconnlimit <> -2 order by 1`);
   return rows.map(({ datname }) => datname);

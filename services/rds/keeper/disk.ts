@@ -1,4 +1,4 @@
-/** How much an instance has on its disk, and whether the disk still takes writes. */
+/** Measures an instance's disk usage, and probes whether the disk still accepts writes. */
 import { constants, lstat, open, readdir, statfs } from 'node:fs/promises';
 import { formatBytes } from '../../base/units.ts';
 import { RdsError } from '../contract.ts';
@@ -6,7 +6,7 @@ import { diskLevel, ROOM_TO_SPARE_BYTES } from '../core/disk-level.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 import type { Home } from './home.ts';
 
-/** Counting the files takes long if there are many. So it is done at this interval, and whenever the free space has changed by a hundredth of the limit. */
+/** Summing file sizes can be slow. So it runs at this interval, and whenever the free space has changed by 1% of the limit. */
 const COUNT_EVERY_MS = 10_000;
 
 async function bytesOf(path: string): Promise<number> {
@@ -43,7 +43,7 @@ export class DiskUse {
   }
 }
 
-/** Writes over the same bytes each time, so that it needs no free space. */
+/** Overwrites the same bytes each time, so that it needs no free space. */
 export async function probeDisk({ real }: Home): Promise<void> {
   await using file = await open(`${real}/probe`, constants.O_WRONLY | constants.O_CREAT, 0o600);
   await file.write(String(Date.now()), 0);

@@ -1,4 +1,4 @@
-/** What runs Postgres: the keeper itself for one instance (plain.ts), Patroni for several (patroni.ts). */
+/** An engine runs Postgres: directly for a single instance (plain.ts), or through Patroni for several (patroni.ts). */
 import type { Logger } from '../../base/log.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Database } from '../contract.ts';
@@ -7,10 +7,10 @@ import type { Starter } from './child.ts';
 
 export const SETTINGS_FILE = 'settings.conf';
 
-/** What stays the same as long as a keeper lives. */
+/** Dependencies that stay the same for the lifetime of a keeper. */
 export interface Surroundings extends Starter {
   node: string;
-  /** Where its servers listen, and where other machines reach them. */
+  /** The address on which the instance's servers listen, and the one at which other hosts reach them. */
   host: { listen: string; reachable: string };
   ports: { postgres: number; patroni: number; pool: number };
   key: string;
@@ -32,20 +32,20 @@ export interface EngineView {
 }
 
 export interface Engine {
-  /** Resolves with the reason when it has ended by itself. */
+  /** Resolves with the reason if the engine exits by itself. */
   readonly ended: Promise<Error>;
-  /** Fails if it does not answer. */
+  /** Fails if the engine does not answer. */
   look(): Promise<EngineView>;
-  /** Passes on a new record. */
+  /** Applies a new revision of the record. */
   apply(database: Database, isPrimary: boolean): Promise<void>;
   restart(): Promise<void>;
   switchover(to: string): Promise<void>;
-  /** Of a standby: drops its files, and copies those of the primary again. */
+  /** Standby only: drops the data directory, and copies it from the primary again. */
   copyAgain(): Promise<void>;
-  /** Resolves when Postgres has stopped in good order. */
+  /** Resolves when Postgres has shut down cleanly. */
   stop(): Promise<void>;
-  /** Ends it at once. */
+  /** Kills the engine's process at once. */
   kill(): void;
-  /** After `kill`, and after Postgres was killed: lets a standby take over now. */
+  /** Releases the leader lock, so that a standby can take over at once. Call it only after the engine and Postgres were killed. */
   resign(): Promise<void>;
 }

@@ -7,8 +7,9 @@ import type { Keeper } from './keeper.ts';
 import type { RunningInstance } from './running.ts';
 import { checkUpgrade } from './upgrade-data.ts';
 
+/** The RPC handlers of a keeper. */
 export function keeperCalls(keeper: Keeper, surroundings: Surroundings) {
-  /** The rights of a caller are checked for the database that it names. */
+  /** A caller is authorized for the database named in the request, so that must be this keeper's database. */
   const named = (database: string): Keeper => {
     if (database !== keeper.database.name) throw new RdsError('UnknownDatabase', `this is not an instance of ${database}`);
     return keeper;

@@ -1,15 +1,16 @@
 /**
- * The directory of an instance in its volume, and the guard that ends Postgres with its keeper.
+ * The home directory of an instance in its volume, and the guard that kills Postgres when its keeper exits.
  *
- *     <id>/18/             the files of Postgres, by major version
- *     <id>/18.new/         the same while they are made
- *     <id>/trial/          a trial restore
+ *     <id>/18/             the data directory, by major version
+ *     <id>/18.new/         a data directory that is being created
+ *     <id>/trial/          a test restore
  *     <id>/settings.conf   and the other files that the keeper writes
  *
- * Postgres leaves the keeper's process group, and must not outlive the keeper: nobody would stop it when another one takes over. The guard is a shell that waits
- * at a pipe. When the keeper ends, however it ends, the guard kills the keeper's group and every Postgres in the directory.
+ * Postgres leaves the keeper's process group, but must not outlive the keeper, or nothing would stop it after a failover. The guard is a shell that
+ * blocks on a pipe from the keeper. When the keeper exits, for any reason, the guard kills its process group and every Postgres here.
  *
- * If we are root, Postgres runs as another user, who may not be able to enter the directories above. It gets there through the guard's working directory in /proc.
+ * If the keeper is root, Postgres runs as another user, who may not be able to enter the parent directories. It reaches its files through the guard's
+ * working directory in /proc.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,14 +23,14 @@ import { makeRuntimeDirectory } from '../../base/runtime-directory.ts';
 const GUARD = `read -r _; kill -KILL -"$1"; for f in */postmaster.pid; do read -r pid <"$f" && kill -KILL "\${pid#-}"; done; rm -rf "$2"`;
 
 export interface Home {
-  /** For us. */
+  /** The directory's real path, for the keeper's own use. */
   readonly real: string;
-  /** A path in the directory, as Postgres can use it. So can we. */
+  /** A path in the directory that both Postgres and the keeper can use. */
   at(name: string | number): string;
-  /** Directory of Postgres's socket, whose path must be short. Programs start there. */
+  /** Directory of Postgres's socket, whose path must be short. Also the working directory of child processes. */
   readonly sockets: string;
   readonly runAs: UserIds | undefined;
-  /** Resolves if the guard is killed. Paths from `at` lead nowhere then. */
+  /** Resolves if the guard is killed. Paths from `at` are then invalid. */
   readonly lost: Promise<unknown>;
 }
 
@@ -50,7 +51,7 @@ export async function openHome(directory: string, runAs: UserIds | undefined): P
   return { real, at: (name) => join(root, String(name)), sockets, runAs, lost: once(guard, 'exit') };
 }
 
-/** Replaces a file that only Postgres's user can read. */
+/** Atomically replaces a file that only Postgres's user can read. */
 export async function writeOwn({ at, runAs }: Home, name: string, text: string): Promise<void> {
   await replaceFile(at(`${name}.next`), text);
   if (runAs) await chown(at(`${name}.next`), runAs.uid, runAs.gid);

@@ -1,10 +1,10 @@
-/** What a database needs of its build of Postgres, and what a move of its files could leave behind. */
+/** Lists what a database needs from its Postgres build, and what a restore, an upgrade or a failover could lose. */
 import { collationsInUse } from '../../archive/client.ts';
 import type { Inventory } from '../keeper-contract.ts';
 import { databaseNames, type Socket, type Sql, withSql } from './connect.ts';
 import { subscriptionsOf } from './subscriptions.ts';
 
-/** The database is gone, or so damaged that it admits nobody. That must not keep the others closed. */
+/** SQLSTATEs of a database that was dropped, or is too damaged to accept connections. It must not keep the other databases closed. */
 const ADMITS_NOBODY = /^(3D000|55000|58P01|XX00\d)$/;
 
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].sort();
@@ -38,7 +38,7 @@ async function slotsOf(sql: Sql, type: 'logical' | 'physical'): Promise<string[]
   return rows.map(({ slot_name }) => slot_name);
 }
 
-/** By the size of their files, because `pg_relation_size` would wait for the lock of a table. */
+/** Finds non-empty unlogged tables by file size, because `pg_relation_size` would wait for table locks. */
 async function unloggedTablesIn(sql: Sql): Promise<string[]> {
   const rows = await sql`select format('%I.%I.%I', current_database(), nspname, relname) as name
     from pg_class c join pg_namespace n on n.oid = relnamespace

@@ -1,4 +1,4 @@
-/** The keeper of one instance. It does what the record says (core/duty.ts), and begins again when that changes or fails. */
+/** The keeper of one instance. It carries out the duty that the record implies (core/duty.ts), and starts over if that changes or fails. */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { reasonOf } from '../../base/errors.ts';
@@ -25,7 +25,7 @@ import { revertUnstartable } from './startable-settings.ts';
 import { pauseSubscriptions } from './subscriptions.ts';
 import { type Upgrade, upgradeData } from './upgrade-data.ts';
 
-/** The first new start comes at once. One that fails again waits. One that has given up leaves the standbys time to take over. */
+/** Restart delays: after a first failure, after repeated ones, and after killing the instance, when a standby needs time to take over. */
 const AGAIN_MS = { first: 200, later: 3_000, gaveUp: 8_000 };
 const LOOK_FOR_PRIMARY_MS = 500;
 
@@ -39,12 +39,12 @@ export class Keeper {
   running: RunningInstance | undefined;
   readonly #options: KeeperOptions;
   readonly #routes: InstanceRoutes;
-  /** These change with a restart of the keeper, so that the instances change one after the other. */
+  /** Settings that apply only when the keeper restarts, so that the instances change one after the other. */
   readonly #atStart: Pick<Database, 'pool'>;
   readonly #builds: Builds;
   readonly #stopping = new AbortController();
   readonly #working: Promise<void>;
-  /** The last record. It is `#isGone` if the database was removed. */
+  /** The last record seen. `#isRemoved` is set if the database was removed since. */
   #database: Database;
   #isGone = false;
   #duty: { duty: Duty; over: AbortController } | undefined;
@@ -77,7 +77,7 @@ export class Keeper {
     return { node, revision: 0, state: this.#state, ...running, ...reverted, problem: running?.problem ?? this.#problem };
   }
 
-  /** Call this with each new record; undefined if the database is gone. */
+  /** Call this with each new record; undefined if the database was removed. */
   follow(database: Database | undefined): void {
     this.#database = database ?? this.#database;
     this.#isGone = database === undefined;
@@ -161,7 +161,7 @@ export class Keeper {
     this.#state = 'copying';
     const build = await this.#ensureData(signal).finally(() => (this.#state = 'starting'));
     signal.throwIfAborted();
-    // The instance keeps its version and its kind to its end, whatever the record says by then.
+    // A running instance keeps its version and replication mode, even if the record changes.
     const database = (): Database => ({ ...this.#database, version, isReplicated });
     const primary = (): Promise<DatabaseInstance | undefined> => this.#primary();
     const store = storeOf(this.#database, pangu);
@@ -184,7 +184,7 @@ export class Keeper {
     await this.running.run().finally(() => (this.running = undefined));
   }
 
-  /** A standby gets its files from Patroni. Nothing ever takes the place of lost files by itself. @returns the build to run them with */
+  /** A standby gets its data from Patroni. Lost data is never replaced by an empty database. @returns the build to run the data with */
   async #ensureData(signal: AbortSignal): Promise<PostgresBuild> {
     const { surroundings, pangu } = this.#options;
     const { home, node, key } = surroundings;
@@ -213,7 +213,7 @@ export class Keeper {
     return build;
   }
 
-  /** Subscriptions would write at once, before it is known whether the indexes fit the build. They are resumed after that check. */
+  /** Pauses subscriptions, which would write before the indexes are known to match the build. They are resumed after that check. */
   async #prepareStart(signal: AbortSignal): Promise<PostgresBuild> {
     const { surroundings } = this.#options;
     const { version, nodes, isReplicated } = this.#database;
@@ -226,7 +226,7 @@ export class Keeper {
     return build;
   }
 
-  /** A full disk has no room for the trial, and must not keep Postgres down. */
+  /** Errors are only logged, because a full disk fails the test, and must not keep Postgres down. */
   async #trySettings(files: Files, isRunning = false): Promise<void> {
     try {
       this.#revertedSettings.push(...(await revertUnstartable(files, settingsOf(this.#database), isRunning)));
@@ -235,7 +235,7 @@ export class Keeper {
     }
   }
 
-  /** Waits for a primary, which Patroni would look for only every 10 s. Then removes what an interrupted copy has left, with which Patroni would do nothing. */
+  /** Waits for a primary, which Patroni polls for only every 10 s. Then removes the remains of an interrupted copy, which would stall Patroni. */
   async #prepareCopy(signal: AbortSignal): Promise<PostgresBuild> {
     const { version } = this.#database;
     const { home, output } = this.#options.surroundings;

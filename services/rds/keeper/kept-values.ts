@@ -1,6 +1,6 @@
 /**
- * Values that the keepers store in a table of the database `postgres`. They are in the log, so they reach the standbys, pass through an upgrade, and are restored
- * as they were at any time. The table is made with the first value.
+ * A key-value table for keepers in the database `postgres`. Its rows are in the WAL, so they reach the standbys, survive an upgrade, and are restored
+ * to any point in time. The table is created with the first value.
  */
 import type { Sql } from './connect.ts';
 

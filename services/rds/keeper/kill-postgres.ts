@@ -5,8 +5,8 @@ import type { Home } from './home.ts';
 const PROGRAMS = /^(postgres|postmaster|pg_\w+|initdb)\n$/;
 
 /**
- * Kills every process of Postgres that works in the directory, also frozen ones and those of an earlier keeper. On Linux it reads only /proc, and waits for no
- * thread, so that it works while the disk hangs. A process that hangs in the kernel ends before it does anything else.
+ * Kills every Postgres process that works in the directory, including frozen ones and those of an earlier keeper. On Linux it only reads /proc,
+ * synchronously, so that it works while the disk hangs. A process that is stuck in the kernel dies before it does anything else.
  */
 export function killPostgres(home: Pick<Home, 'real' | 'sockets'>): void {
   for (const pid of postgresProcesses(home)) sendSignal(pid, 'SIGKILL');
@@ -22,7 +22,7 @@ function workingIn(directories: readonly string[]): number[] {
       const cwd = `${readlinkSync(`/proc/${pid}/cwd`)}/`;
       return directories.some((directory) => cwd.startsWith(`${directory}/`));
     } catch {
-      return false; // it has ended, or belongs to another user
+      return false; // the process has exited, or belongs to another user
     }
   };
   return readdirSync('/proc')
@@ -30,7 +30,7 @@ function workingIn(directories: readonly string[]): number[] {
     .map(Number);
 }
 
-/** The other processes of a Postgres end with the first one. An old file may name any process, so only those of this keeper count. */
+/** Postgres's other processes exit with the postmaster. A stale pid file may name any process, so only those newer than the keeper count. */
 function fromPidFiles(directory: string): number[] {
   return readdirSync(directory).flatMap((name) => {
     try {

@@ -1,14 +1,14 @@
-/** What Postgres says about itself. Each look opens a connection, so it also shows whether Postgres still accepts one. */
+/** Postgres's state, from the health query. Each sample opens a connection, so it also shows whether Postgres still accepts one. */
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 import { type Socket, withSql } from './connect.ts';
 
 export interface Look extends Required<Pick<DatabaseInstance, 'standbys' | 'needsRestart' | 'connections' | 'lostSlots'>> {
   isStandby: boolean;
-  /** Of a standby: whether it gets log, and how much of it is not applied. */
+  /** Standby only: whether it receives WAL, and how much of that it has not replayed. */
   isStreaming: boolean;
   lagBytes: number;
-  /** Of a primary: changes with each reply of a standby. */
+  /** Primary only: changes with each reply of a standby. */
   replies: string | null;
   logicalSlots: number;
   transactions: number;
@@ -36,7 +36,7 @@ export function lookAt(socket: Socket): Promise<Look> {
       'logicalSlots', (select count(*) from pg_replication_slots where slot_type = 'logical'),
       'databases', (select string_agg(oid::text, ',' order by oid) from pg_database),
       'transactions', (select sum(xact_commit + xact_rollback) from pg_stat_database where datname <> 'postgres')
-    )::text as look`;
-    return JSON.parse(row!.look) as Look;
+    )::text as sample`;
+    return JSON.parse(row!.sample) as Look;
   });
 }

@@ -1,4 +1,4 @@
-/** Makes the first files of a database, empty or from a backup. They get their final name only when they are complete. */
+/** Creates a database's first data directory, empty or from a backup. It is renamed to its final name only when it is complete. */
 import { rename } from 'node:fs/promises';
 import { adoptCollations, replayLog, type Span, unpackBase } from '../../archive/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
@@ -21,7 +21,7 @@ import { revertUnstartable } from './startable-settings.ts';
 import { detachSubscriptions } from './subscriptions.ts';
 import { markSynced, readSystemSettings, storedSystemSettings, writeSystemSettings } from './system-settings.ts';
 
-/** The order of text does not depend on a library of the machine, so it is the same on all nodes and in all builds. */
+/** Runs initdb, with a locale whose sort order depends on no system library, so that it is the same on all nodes and in all builds. */
 export async function initialize(files: Files, version: number): Promise<void> {
   const { home, bin, directory, signal } = files;
   const command = [
@@ -30,7 +30,7 @@ export async function initialize(files: Files, version: number): Promise<void> {
     ...(version >= 17 && process.platform === 'linux' ? ['--sync-method=syncfs'] : []),
   ];
   await discard(home, directory);
-  // With this, text search knows letters beyond ASCII. Old systems lack it.
+  // With this ctype, text search handles non-ASCII letters. Old systems lack it.
   await runTool(files, [...command, '--lc-ctype=C.UTF-8'], signal).catch(() => runTool(files, command, signal));
 }
 
@@ -38,13 +38,13 @@ export interface Source {
   store: BackupStore;
   span: Span;
   moment: number | 'latest';
-  /** What the original last ran with this major version, if its backups say so. */
+  /** The build that the source last ran with this major version, if its backups record it. */
   build?: BuildRecord | undefined;
 }
 
 const NO_LIBRARY = /^Postgres has ended: FATAL: +could not (access file|load library)/;
 
-/** Runs `use` when the moment is restored. It gets the settings of `alter system` in the base backup, which do not apply to this Postgres. */
+/** Restores a backup, and runs `use` on a private Postgres. `use` also gets the base backup's `alter system` settings, which are not applied. */
 export async function restoreInto<T>(
   files: Files,
   source: Source,
@@ -59,12 +59,12 @@ export async function restoreInto<T>(
   await discard(home, `${directory}/patroni.dynamic.json`);
   const ofBase = await readSystemSettings(home, directory);
   await writeSystemSettings(home, directory, []);
-  // Extensions may have tables or indexes whose log only their library can replay.
+  // Extensions may have tables or indexes whose WAL only their library can replay.
   const libraries = ofBase.filter(({ name }) => name === 'shared_preload_libraries').map(({ name, value }) => [name, value]);
   return await replayLog({ ...source, dataDir, runAs }, (recovery) => {
     const replay = (more: Settings): Promise<T> =>
       withPrivatePostgres(files, { ...settings, ...more, ...recovery }, (socket) => use(socket, ofBase));
-    // The original may never have started with them. If the log does need one, the replay fails.
+    // Retry without the libraries, which the source may never have loaded. If the WAL does need one, the replay fails.
     return replay(Object.fromEntries(libraries)).catch((error) => {
       if (libraries.length === 0 || !hasCode(error, 'PostgresFailed') || !NO_LIBRARY.test(error.reason)) throw error;
       return replay({});
@@ -72,7 +72,7 @@ export async function restoreInto<T>(
   });
 }
 
-/** `source`: for a restore. Errors: PostgresFailed, ProgramMissing, and those of the archive. */
+/** `source` is set for a restore. Errors: PostgresFailed, ProgramMissing, and those of the archive. */
 export async function makeData(
   files: Omit<Files, 'directory'>,
   database: Database,
@@ -89,7 +89,7 @@ export async function makeData(
       return notes;
     });
     await writeNotes(made.home, version, [...notes, ...(await revertUnstartable(made, settings))]);
-    // Patroni would keep the high limits of the recovery, which stay in the control file until the next start.
+    // Start once more, or Patroni would keep the recovery's high limits, which stay in the control file until the next start.
     if (database.isReplicated) await withPrivatePostgres(made, settings, async () => {});
   } else {
     await initialize(made, version);
@@ -102,7 +102,7 @@ export async function makeData(
   await putInPlace(made, version);
 }
 
-/** Makes restored files fit this build and the new database. @returns notes for people */
+/** Adapts restored data to this build and to the new database. @returns notes for the user */
 async function adoptCopy(socket: Socket, database: Database, { moment, build }: Source, key: string): Promise<string[]> {
   const { name, version, origin } = database;
   const missing = (await inventoryOf(socket)).missingExtensions.join(', ');

@@ -1,4 +1,4 @@
-/** What people should know about the files that a restore or an upgrade has made. The workflow asks for it, and adds it to its result. */
+/** Notes for the user about a restore or an upgrade. The workflow fetches them, and adds them to its result. */
 import { readFile } from 'node:fs/promises';
 import { type Home, writeOwn } from './home.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The owner of a restored database. It logs in with the name of the copy. Usually the role is just renamed. But where the database depends on the name, by the
- * schema `"$user"` or by `current_user`, the role stays as it is, and the copy's user acts as that role, like every user who may write.
+ * The owner of a restored database logs in with the copy's name. Usually the role is just renamed. But if the database depends on the role's name,
+ * through the schema `"$user"` or `current_user`, the role is kept, and the copy's user acts as that role, like every user who may write.
  */
 import { type Database, RdsError } from '../contract.ts';
 import { inEachDatabase, quoteName, type Socket, type Sql, withSql } from './connect.ts';
@@ -22,7 +22,7 @@ export async function applyRoles(socket: Socket, database: Database, key: string
   await applyUsers(socket, { ...database, name: owner, users: roles }, key);
 }
 
-/** Gives restored files the name and the users of `database`. `from`: the name of the original. @returns notes for people */
+/** Gives a restored copy the name and the users of `database`. `from`: the name of the original. @returns notes for the user */
 export async function renameCopy(socket: Socket, database: Database, from: string, key: string): Promise<string[]> {
   const { name } = database;
   const [old, own] = [quoteName(from), quoteName(name)];

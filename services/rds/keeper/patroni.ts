@@ -1,4 +1,4 @@
-/** Patroni runs Postgres, chooses the synchronous standby and fails over. The keeper starts it and talks to its HTTP interface. */
+/** Patroni runs Postgres, chooses the synchronous standby and fails over. The keeper starts it and calls its REST API. */
 
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -16,8 +16,8 @@ import { hasData, writeOwn } from './home.ts';
 import { RULES_FILE } from './private-postgres.ts';
 
 /**
- * Whoever could write Patroni's nodes could run commands as Postgres's user, and everybody can reach the ZooKeeper port. Patroni makes access lists only for
- * certificates. This makes them for the password that it logs in with.
+ * Python launcher that protects Patroni's ZooKeeper nodes with an ACL for its password; Patroni sets ACLs only for certificates. The ZooKeeper port
+ * is open to everyone, and writing those nodes would allow running commands as Postgres's user.
  */
 const LAUNCHER = `from kazoo.security import make_acl
 from patroni.__main__ import main
@@ -28,8 +28,8 @@ if __name__ == '__main__':
     main()
 `;
 /**
- * A standby asks the primary to give its connection up after this time without an acknowledgement. Otherwise a checkpoint that drops the slot of a dead standby
- * waits a quarter of an hour for the last message to it. As a setting of the server, it would also end clients that read slowly.
+ * Standbys ask the primary for this TCP timeout. Otherwise a checkpoint that drops a dead standby's slot waits a quarter of an hour on the last
+ * message to it. As a server-wide setting, it would also disconnect clients that read slowly.
  */
 const REPLICATION_OPTIONS = '-c tcp_user_timeout=20000';
 const FILE = 'patroni.yml';
@@ -70,7 +70,7 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
   return {
     ended: child.ended.then(() => child.failure('Patroni has ended')),
     async look(): Promise<EngineView> {
-      // Its interface answers from threads of their own, also when its main loop hangs.
+      // Patroni's API answers from separate threads, even when its main loop hangs.
       if ((await call('GET', '/liveness')).status !== 200) throw new Error('Patroni hangs');
       const { status, answer } = await call('GET', '/primary');
       const { state, pending_restart } = JSON.parse(answer) as { state: string; pending_restart?: boolean };
@@ -128,7 +128,7 @@ async function placeOf({ home, node, host, ports, key, zookeeper }: Surroundings
     zookeeper: { hosts: await zookeeper(), path: GUESTS_PATH, login: `${scopeOf(database)}:${password(PATRONI)}` },
     bin,
     dataDir: home.at(database.version),
-    // Relative, because the path of the home changes, and Patroni may start Postgres with the file that it wrote last time.
+    // Relative, because the home's path changes, and Patroni may start Postgres with the configuration that it wrote last time.
     files: { settings: `../${SETTINGS_FILE}`, rules: home.at(RULES_FILE), sockets: home.sockets, passwords: home.at('pgpass') },
     passwords: { admin: password(ADMIN), replicator: password(REPLICATOR), patroni: password(PATRONI) },
     hasData: await hasData(home, database.version),

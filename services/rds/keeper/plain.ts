@@ -5,7 +5,7 @@ import { type Engine, SETTINGS_FILE, type Surroundings } from './engine.ts';
 import { discard, writeOwn } from './home.ts';
 import { RULES_FILE } from './private-postgres.ts';
 
-/** A Postgres without standbys. It needs nothing else to run. */
+/** The engine for a single instance: runs Postgres directly, without Patroni. */
 export async function startPlain(surroundings: Surroundings, { name, version }: Database, bin: string): Promise<Engine> {
   const { home, host, ports } = surroundings;
   const place = {
@@ -15,7 +15,7 @@ export async function startPlain(surroundings: Surroundings, { name, version }: 
     hba_file: home.at(RULES_FILE),
   };
   await writeOwn(home, `${version}/postgresql.conf`, settingsText({ include: home.at(SETTINGS_FILE), ...place }));
-  // Left by a Patroni that has not managed to start.
+  // May be left over from a Patroni that failed to start.
   await discard(home, `${version}/standby.signal`);
   const child = startChild(surroundings, [`${bin}/postgres`, '-D', home.at(version)]);
   const stop = async (): Promise<void> => {
@@ -27,7 +27,7 @@ export async function startPlain(surroundings: Surroundings, { name, version }: 
     ended: child.ended.then(() => child.failure('Postgres has ended')),
     look: async () => ({ isLeader: true }),
     apply: async () => {},
-    // The keeper starts it again.
+    // The keeper restarts a Postgres that has stopped.
     restart: stop,
     switchover: alone,
     copyAgain: alone,

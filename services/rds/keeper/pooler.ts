@@ -6,10 +6,10 @@ import type { Surroundings } from './engine.ts';
 import { writeOwn } from './home.ts';
 
 const CLIENTS_MAX = 5_000;
-/** Stay free for the keeper, Patroni and backups. */
+/** Connections reserved for the keeper, Patroni and backups. */
 const RESERVED_CONNECTIONS = 10;
 
-/** PgBouncer in front of Postgres. A client has a connection of the server only during a transaction. */
+/** Starts PgBouncer for this instance. A client holds a server connection only during a transaction. */
 export async function startPooler(surroundings: Surroundings, database: Database): Promise<Child> {
   const { home, host, ports, key, programs } = surroundings;
   const connections = Math.max(2, Number(settingsOf(database).max_connections) - RESERVED_CONNECTIONS);
@@ -22,7 +22,7 @@ export async function startPooler(surroundings: Surroundings, database: Database
     max_client_conn: CLIENTS_MAX,
     max_db_connections: connections,
     default_pool_size: Math.ceil(connections / 2),
-    // It looks up the other users in Postgres, so it knows of each change.
+    // PgBouncer looks up the other users in Postgres, so it sees every change.
     auth_type: 'scram-sha-256',
     auth_file: home.at('pool-users'),
     auth_user: ADMIN,

@@ -3,10 +3,10 @@ import type { Home } from './home.ts';
 import { postgresProcesses } from './kill-postgres.ts';
 
 /**
- * Tells an overloaded Postgres from one that is frozen or deadlocked. It reads only /proc, so it works while the disk hangs.
+ * Distinguishes an overloaded Postgres from a frozen or deadlocked one. It reads only /proc, so it works while the disk hangs.
  *
- * @returns a function that says whether a process runs, or waits for a processor or the disk, and none has stayed stopped since the last call. Without /proc
- * that is unknown, and Postgres counts as busy.
+ * @returns a function that says whether Postgres is busy: some process is runnable or waits for the disk, and none has stayed stopped since the last
+ * call. Without /proc, Postgres always counts as busy.
  */
 export function watchActivity(home: Pick<Home, 'real' | 'sockets'>): () => boolean {
   let stoppedBefore = new Set<string>();
@@ -16,7 +16,7 @@ export function watchActivity(home: Pick<Home, 'real' | 'sockets'>): () => boole
     const stopped = samples.filter(({ state }) => /t/i.test(state)).map(({ progress }) => progress);
     const isFrozen = stopped.some((progress) => stoppedBefore.has(progress));
     stoppedBefore = new Set(stopped);
-    // A process that was stopped and has run since is being throttled.
+    // A stopped process that has run since the last call is only being throttled.
     return !isFrozen && samples.some(({ state }) => /[RDTt]/.test(state));
   };
 }
@@ -27,6 +27,6 @@ function sampleOf(pid: number): { state: string; progress: string }[] {
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
     return [{ state: /^State:\s+(\S)/m.exec(status)![1]!, progress: `${pid} ${status.match(/ctxt_switches:.*/g)}` }];
   } catch {
-    return []; // it has ended
+    return []; // the process has exited
   }
 }

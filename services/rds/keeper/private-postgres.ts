@@ -1,4 +1,4 @@
-/** A Postgres that only the keeper can reach, for files that are being made or checked. */
+/** A Postgres that only the keeper can reach, for a data directory that is being created or checked. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Settings, settingsText } from '../core/postgres-settings.ts';
 import { type Child, type Starter, startChild } from './child.ts';
@@ -10,19 +10,19 @@ export const RULES_FILE = 'hba.conf';
 
 export interface Files extends Starter {
   bin: string;
-  /** The name of the data directory. */
+  /** The name of the data directory in the instance's home. */
   directory: string;
   signal: AbortSignal;
 }
 
-/** Only names the socket. No instance has such a low port. */
+/** These ports only name the unix socket. No instance has such a low port. */
 const PORTS = { trial: 5_431, other: 5_432 };
 export const privateSocket = ({ home, directory }: Pick<Files, 'home' | 'directory'>): Socket => ({
   sockets: home.sockets,
   port: directory === 'trial' ? PORTS.trial : PORTS.other,
 });
 
-/** These are on the command line, because `alter system` overrides the file. */
+/** These go on the command line, because `alter system` overrides the configuration file. */
 function ownSettings(files: Files): Settings {
   const { sockets, port } = privateSocket(files);
   return {
@@ -31,12 +31,12 @@ function ownSettings(files: Files): Settings {
     unix_socket_directories: sockets,
     hba_file: files.home.at(RULES_FILE),
     autovacuum: 'off',
-    // A subscription in a copy would take changes away from the original.
+    // A subscription in a copy would consume changes meant for the original.
     max_logical_replication_workers: '0',
   };
 }
 
-/** Without a command, a Postgres that archives keeps its log for the next one. */
+/** If `settings` enable archiving without an `archive_command`, Postgres keeps its WAL for the next server to archive. */
 export async function writePrivateSettings(files: Files, settings: Settings): Promise<void> {
   await writeOwn(
     files.home,
@@ -45,7 +45,7 @@ export async function writePrivateSettings(files: Files, settings: Settings): Pr
   );
 }
 
-/** Starts it, waits without a limit until it has recovered, runs `use`, and stops it. Errors: PostgresFailed, the signal's reason. */
+/** Starts a private Postgres, waits for its recovery without a timeout, runs `use`, and stops it. Errors: PostgresFailed, the signal's reason. */
 export async function withPrivatePostgres<T>(files: Files, settings: Settings, use: (socket: Socket) => Promise<T>): Promise<T> {
   const { home, bin, directory, signal } = files;
   await writePrivateSettings(files, settings);

@@ -1,18 +1,19 @@
 /**
- * The privileges of users with the access `read`. Postgres's own `pg_read_all_data` also opens the system catalogs, with the password verifiers and the passwords
+ * The privileges of read-only users. Postgres's `pg_read_all_data` would also open the system catalogs, with the password verifiers and the passwords
  * of subscriptions and foreign servers. So these users are members of a role that is granted each schema and table.
  *
- * Default privileges cover what the users of the record create, also in new databases, which copy them from `template1`. The keeper grants the rest afterwards: a
- * database from `template0`, what somebody has revoked, and the objects of roles that were made by SQL, which could not be dropped if they had default privileges.
+ * Default privileges cover what the record's users create, even in new databases, which inherit them from `template1`. The keeper periodically grants
+ * the rest: databases made from `template0`, revoked privileges, and the objects of roles created by SQL, which could not be dropped if they had
+ * default privileges.
  */
 import { ADMIN, type Database } from '../contract.ts';
 import { inEachDatabase, type Socket, type Sql } from './connect.ts';
 
-/** Is never dropped: before Postgres 17, that leaves references in `pg_init_privs` on which `pg_upgrade` fails. */
+/** This role is never dropped: before Postgres 17, that leaves references in `pg_init_privs` on which `pg_upgrade` fails. */
 export const READERS = 'feitian_readers';
 
 const CHECK_EVERY_MS = 30_000;
-/** For one transaction, which holds a lock for each. */
+/** Grants per transaction, each of which holds a lock. */
 const STATEMENTS_MAX = 200;
 
 type Users = Pick<Database, 'users'>;
@@ -20,7 +21,7 @@ type Users = Pick<Database, 'users'>;
 const lacks = (acl: string, privilege: string): string =>
   `not exists (select from aclexplode(${acl}) where grantee = '${READERS}'::regrole and privilege_type = upper(${privilege}))`;
 
-/** Selects the statements that grant what is missing in a database. Defaults for the roles in `$1` come first, so that no new table falls between the two. */
+/** Generates the missing grants of a database. Default privileges for the roles in `$1` come first, so that no new table is missed. */
 const MISSING = `with schemas as (select oid, nspacl from pg_namespace where nspname !~ '^pg_' and nspname <> 'information_schema')
   select 1 as step, format('alter default privileges for role %I grant %s on %s to ${READERS}', rolname, privilege, objects) as statement
     from pg_roles

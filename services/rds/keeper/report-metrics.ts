@@ -4,7 +4,7 @@ import { DISK_LEVELS } from '../keeper-contract.ts';
 import { KEEPER_METRICS } from '../metrics.ts';
 import type { Keeper } from './keeper.ts';
 
-/** @returns a function that counts what the log of Postgres shows */
+/** Registers the instance's metrics. @returns a function that counts events from Postgres's log */
 export function reportMetrics(keeper: Keeper): (event: LogEvent) => void {
   const metrics = createMetrics(KEEPER_METRICS);
   const database = keeper.database.name;
@@ -34,7 +34,7 @@ export function reportMetrics(keeper: Keeper): (event: LogEvent) => void {
     (keeper.status.standbys ?? []).map(({ node, lagBytes }) => ({ labels: { database, standby: node }, value: lagBytes })),
   );
   const counters = { slowStatement: metrics.slowStatements, cancelledWait: metrics.cancelledWaits };
-  // Without a first value of 0, Prometheus would not see the first one as an increase.
+  // Without an initial 0, Prometheus would not see the first event as an increase.
   for (const counter of Object.values(counters)) counter.inc({ database }, 0);
   return (event) => event !== 'logIsGone' && counters[event].inc({ database });
 }

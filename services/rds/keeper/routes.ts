@@ -1,4 +1,4 @@
-/** Tells the routers where clients go. The keeper does this itself, so that it works while the node's agent is away. */
+/** Registers the instance with the routers. The keeper does this itself, so that it works while the node's agent is down. */
 import { ServiceEntry } from '../../dayu/client.ts';
 import { serviceName } from '../../dayu/contract.ts';
 import type { ServiceInfo } from '../../nuwa/contract.ts';
@@ -22,18 +22,18 @@ export class InstanceRoutes {
         address: `tcp://${host.reachable}:${port}`,
         node,
         pid: process.pid,
-        // With this, the routers cut the connections to the primary before.
+        // `primary` makes the routers close their connections to the previous primary.
         attributes: { application, role, ...(role === ROUTES.port ? { primary: true } : {}) },
       },
     }));
   }
 
-  /** Whether Nuwa has what was set last. */
+  /** Whether Nuwa has the registrations that were set last. */
   get isIn(): boolean {
     return this.#routes.every(({ role, entry }) => !this.#wanted.includes(role) || entry.isIn);
   }
 
-  /** Does not wait for Nuwa. */
+  /** Registers for exactly these roles, without waiting for Nuwa. */
   set(roles: readonly Role[]): void {
     this.#wanted = roles;
     for (const { role, entry, info } of this.#routes) void (roles.includes(role) ? entry.enter(info) : entry.leave());

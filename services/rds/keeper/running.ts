@@ -1,6 +1,6 @@
 /**
- * An instance from the start of Postgres to its end. Once a second it looks at Postgres, and makes settings, users, routes and backups match the record and
- * the role. If Postgres, Patroni or the disk hangs, it kills them, so that a standby can take over.
+ * One run of Postgres. Once a second it polls Postgres, and reconciles settings, users, routes and backups with the record and the role. If Postgres,
+ * Patroni or the disk hangs, it kills the instance, so that a standby can take over.
  */
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -36,9 +36,9 @@ import { keepReadersGranted } from './readers.ts';
 import type { InstanceRoutes } from './routes.ts';
 import { Watchdog } from './watchdog.ts';
 
-/** Clients wait while there is no primary, so the looks are closer then. */
+/** Polls are more frequent while there is no primary, because clients are waiting. */
 const LOOK_EVERY_MS = { running: 1_000, waiting: 250 };
-/** A standby that has lost its primary answers reads for as long as a failover may take. Afterwards its data would be silently old. */
+/** A standby that has lost its primary serves reads for as long as a failover may take. After that, its data would be silently stale. */
 const READS_WITHOUT_PRIMARY_MS = 30_000;
 
 const CHECKPOINT_EVERY_MS = 10_000;
@@ -56,11 +56,11 @@ export interface RunningOptions
     Pick<GuardOptions, 'onInventory' | 'trySettings'> {
   build: PostgresBuild;
   routes: InstanceRoutes;
-  /** As the record was when the keeper started. */
+  /** The record's `pool` setting when the keeper started. */
   pool: boolean;
-  /** How many keepers Nuwa knows. */
+  /** How many of the database's keepers are registered in Nuwa. */
   keepersAlive(): Promise<number>;
-  /** What those that answer say about themselves. */
+  /** The statuses of the keepers that answer. */
   instances(): Promise<DatabaseInstance[]>;
   /** Called with the reason when Postgres can't start, and without one when it runs. */
   onProblem(problem: string | undefined): void;
@@ -71,7 +71,7 @@ export class RunningInstance {
   readonly backups: InstanceBackups;
   readonly guard: BuildGuard;
   engine: Engine | undefined;
-  /** Undefined while Postgres accepts no connections. */
+  /** The last result of the health query; undefined while Postgres accepts no connections. */
   look: Look | undefined;
   readonly #options: RunningOptions;
   readonly #watchdog: Watchdog;
@@ -79,7 +79,7 @@ export class RunningInstance {
   readonly #isolated = new AbortController();
   #replies: Replies | undefined;
   #view: EngineView = { isLeader: false };
-  /** The settings and access rules in their files, and those that Postgres was told to read. */
+  /** The settings and `pg_hba` rules that were last written, and those that Postgres last reloaded. */
   #written = '';
   #loaded = '';
   #checkpointAtMs = Number.NEGATIVE_INFINITY;
@@ -88,7 +88,7 @@ export class RunningInstance {
   #lookedAtMs = 0;
   #problem: string | undefined;
   #copying: Promise<void> | undefined;
-  /** Nodes whose standby serves no reads, because its build does not fit. */
+  /** Nodes whose standby serves no reads, because its build does not match its data. */
   #unfitNodes: string[] = [];
 
   constructor(options: RunningOptions) {
@@ -157,30 +157,30 @@ export class RunningInstance {
     return role && (await this.guard.check(role));
   }
 
-  /** Of the primary: resolves when the backups have everything that a restore needs. Errors: BackupFailed. */
+  /** Primary only: resolves when the backups have everything that a restore needs. Errors: BackupFailed. */
   async flush(): Promise<void> {
     await this.backups.flush();
     await this.#storeBuild();
   }
 
-  /** Of the primary. See `InstanceBackups.backUp`. */
+  /** Primary only. See `InstanceBackups.backUp`. */
   async backUp(isNew: boolean): Promise<string | undefined> {
     const problem = await this.backups.backUp(isNew);
     await this.#storeBuild();
     return problem;
   }
 
-  /** Backups must not fail for want of a new inventory. */
+  /** Ignores a failed inventory, which must not fail a backup. */
   async #storeBuild(): Promise<void> {
     await this.takeInventory().catch(() => {});
     if (this.guard.record) await this.backups.storeBuild(this.guard.record);
   }
 
-  /** For a standby that needs log which the primary no longer has. */
+  /** Reinitializes a standby that needs WAL which the primary has removed. */
   copyAgain(): void {
     const { log } = this.#options.surroundings;
     this.#copying ??= (async () => {
-      // The files of the synchronous standby may be the only ones with the last commits, until another primary has them.
+      // Until there is a primary, this standby may have the only copy of the last commits.
       if (!(await this.#options.primary())) return;
       log.warn({}, 'standby.too_far_behind');
       await this.engine?.copyAgain();
@@ -189,7 +189,7 @@ export class RunningInstance {
       .finally(() => (this.#copying = undefined));
   }
 
-  /** Runs until the signal aborts. Fails if something ends or hangs. Nothing of it runs afterwards. */
+  /** Runs until the signal aborts. Fails if a process exits or hangs. No process is left running afterwards. */
   async run(): Promise<void> {
     const { surroundings, database, build, routes, pool, signal } = this.#options;
     const over = new AbortController();
@@ -218,14 +218,14 @@ export class RunningInstance {
     }
   }
 
-  /** Waits for no disk until a standby can take over. */
+  /** Does no disk I/O before it has released the leader lock, because the disk may hang. */
   async #killAll(pooler: Child | undefined): Promise<void> {
     const { surroundings, routes } = this.#options;
     this.engine?.kill();
     pooler?.signal('SIGKILL');
     killPostgres(surroundings.home);
     routes.set([]);
-    // If Nuwa is away, the lock expires by itself.
+    // If Nuwa is unavailable, the lock expires by itself.
     await this.engine?.resign().catch((error) => surroundings.log.warn({ error }, 'lock.not_released'));
     await this.backups.stop();
   }
@@ -255,7 +255,7 @@ export class RunningInstance {
       if (this.#isPrimary && this.#applied.revision === database().revision) await grant(database(), this.look!.databases);
     });
     every('disk', LOOK_EVERY_MS.running, () => this.#disk.measure(home, database().version, database().diskBytes));
-    // Without standbys, nobody could do better.
+    // The remaining checks only trigger failovers, which need standbys.
     if (!database().isReplicated) return;
     every('isolation', LOOK_EVERY_MS.running, () => this.#lookWhetherIsolated());
     every('standbys', ASK_STANDBYS_EVERY_MS, async (): Promise<void> => {
@@ -272,7 +272,7 @@ export class RunningInstance {
   async #lookWhetherIsolated(): Promise<void> {
     const { instances } = this.#options.database();
     if (!this.#isPrimary || !isIsolated(this.#replies!, this.#standbys, instances, this.#lookedAtMs)) return;
-    // Standbys that are dead can't take over.
+    // Give up only if the standbys are alive and can take over.
     if ((await this.#options.keepersAlive()) >= instances) this.#isolated.abort();
   }
 
@@ -330,21 +330,21 @@ export class RunningInstance {
   async #enforce(database: Database, look: Look): Promise<void> {
     const isFull = !look.isStandby && refusesWrites(this.#disk.now?.level ?? 'ok');
     const isClosed = this.#isClosed(database);
-    // Patroni starts a primary as a standby too, but that one follows nobody.
+    // Checks `isStreaming`, because Patroni starts a primary as a standby too, but without an upstream.
     const hasOldSlots = look.isStreaming && look.logicalSlots > 0;
     if (this.#loaded === this.#written && !isFull && !isClosed && !hasOldSlots) return;
     await withSql(this.socket, async (sql) => {
       const isNew = this.#loaded !== this.#written;
       if (isNew) await sql`select pg_reload_conf()`;
       this.#loaded = this.#written;
-      // Transactions that have begun to write would go on. Later ones write only if they ask for it, for example to drop a table.
+      // Ends sessions that are already writing. Later transactions write only if they ask for it explicitly, for example to drop a table.
       if (isClosed || (isFull && isNew))
         await sql`select pg_terminate_backend(pid) from pg_stat_activity
           where backend_type = 'client backend' and usename not in (${ADMIN}, ${REPLICATOR}) and (${isClosed} or backend_xid is not null)`;
-      // Slots of the time as the primary. If it became the primary again, their clients would silently get changes twice, or miss some.
+      // Drops slots left from being the primary. After another promotion, their clients would silently get changes twice, or miss some.
       if (hasOldSlots)
         await sql`select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_type = 'logical' and not active`;
-      // Frees the log that is no longer needed.
+      // A checkpoint frees obsolete WAL.
       if (isFull && performance.now() - this.#checkpointAtMs > CHECKPOINT_EVERY_MS) {
         this.#checkpointAtMs = performance.now();
         await sql`checkpoint`;

@@ -1,4 +1,4 @@
-/** The process of a keeper. Dayu starts it, and gives it its volume and its ports. */
+/** Entry point of a keeper, the process that runs one Postgres instance. Dayu starts it, and gives it a volume and ports. */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
@@ -28,10 +28,10 @@ import { reportMetrics } from './report-metrics.ts';
 export interface KeeperStart {
   name: string;
   id: string;
-  /** The variables of Dayu. */
+  /** The environment variables set by Dayu. */
   env: NodeJS.ProcessEnv;
   programs: DatabasePrograms;
-  /** Writes a line of Postgres or Patroni. It must not wait for the disk. */
+  /** Logs a line of Postgres or Patroni. Must not block on the disk. */
   write(line: string): void;
   log: Logger;
 }
@@ -67,7 +67,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, programs,
       };
       const keeper = new Keeper({ surroundings, pangu: await openPangu(), keepers: new Keepers({ nuwa, kuafu }) }, database);
       closing(() => keeper.stop());
-      // Postgres gets this signal too, and must not be started again while the rest of this process stops.
+      // Postgres gets this signal too, and must not be restarted while the rest of this process stops.
       process.once('SIGTERM', () => void keeper.stop());
       const count = reportMetrics(keeper);
       onEvent = (event) => {
@@ -91,9 +91,9 @@ export async function startKeeper(config: RoleConfig, { name, id, env, programs,
       return {
         implementations: [keeperCalls(keeper, surroundings)],
         async begin() {
-          // Dayu's agent asks here, and kills a keeper that hangs.
+          // Health endpoint: Dayu's agent kills a keeper that does not answer here.
           const health = createServer((_request, response) => {
-            // Postgres can't start without this directory, and the next keeper makes a new one.
+            // Postgres can't start without its socket directory; a restarted keeper creates a new one.
             if (!existsSync(home.sockets)) response.statusCode = 500;
             else if (keeper.database.nodes.length === 1) response.setHeader(KILL_AFTER_HEADER, LONE_KEEPER_SILENT_MS_MAX);
             response.end();

@@ -1,4 +1,4 @@
-/** Logical replication slots in a major upgrade. The log of the old version can't be read afterwards, so a slot survives only if its client has read everything. */
+/** Logical replication slots in a major upgrade. The old WAL is unreadable afterwards, so a slot survives only if its client has read it all. */
 import { RdsError } from '../contract.ts';
 import { type Socket, type Sql, withSql } from './connect.ts';
 
@@ -13,8 +13,8 @@ const slotsOf = (socket: Socket) =>
   );
 
 /**
- * Clients that are connected read to the end when Postgres stops. `isStopped`: nobody can write any more, so slots are moved past the log that has no rows
- * for them, for which pg_upgrade would refuse too. Errors: PostgresFailed.
+ * Checks that no inactive slot has unread changes; connected clients catch up when Postgres stops. `isStopped`: writes have stopped, so slots are
+ * advanced past WAL that has no rows for them, which pg_upgrade would also reject. Errors: PostgresFailed.
  */
 export async function prepareSlots(socket: Socket, version: number, isStopped: boolean): Promise<void> {
   const slots = await slotsOf(socket);
@@ -26,7 +26,7 @@ export async function prepareSlots(socket: Socket, version: number, isStopped: b
   }
   for (const { name, database } of slots.filter(({ active }) => !active)) {
     const prepare = async (sql: Sql): Promise<void> => {
-      // If Postgres can't tell, as without the plugin, pg_upgrade decides.
+      // If the check fails, for example because the plugin is missing, pg_upgrade decides.
       const isBehind = await hasUnreadChanges(sql, name).catch(() => undefined);
       if (isBehind)
         throw new RdsError(

@@ -1,6 +1,6 @@
 /**
- * `alter system` accepts values with which Postgres cannot start, such as a misspelled library, and only SQL could take them back. So new settings are first
- * tried on an empty data directory.
+ * `alter system` accepts values with which Postgres cannot start, such as a misspelled library, and only SQL could revert them. So new settings are
+ * first tested on an empty data directory.
  */
 import { hasCode } from '../../base/errors.ts';
 import { ADMIN } from '../contract.ts';
@@ -11,14 +11,14 @@ import { discard, writeOwn } from './home.ts';
 import { type Files, withPrivatePostgres } from './private-postgres.ts';
 import { readSystemSettings, readText, writeSystemSettings } from './system-settings.ts';
 
-/** The settings that were last found to start. */
+/** The last settings with which Postgres was found to start. */
 const TRIED_FILE = 'tried-settings.conf';
 const PROBE = 'settings-trial';
 
-/** These name files of the data directory, which the empty one lacks. */
+/** The `ssl` settings are not tested, because they name files that the empty data directory lacks. */
 const isTried = (setting: SystemSetting): boolean => isCarried(setting) && !setting.name.startsWith('ssl');
 
-/** Takes back the new settings with which Postgres would not start. @returns a note for each */
+/** Reverts the new settings with which Postgres would not start. @returns a note for each */
 export async function revertUnstartable(files: Files, settings: Settings, isRunning = false): Promise<string[]> {
   const { home, directory } = files;
   const all = await readSystemSettings(home, directory);
@@ -31,10 +31,10 @@ export async function revertUnstartable(files: Files, settings: Settings, isRunn
   const kept = await withProbe(files, settings, async (failureWith) => {
     const first = await failureWith(wanted);
     if (first === undefined) return wanted;
-    // The running Postgres may have the memory that the trial lacks. Its next start decides.
+    // The running Postgres may hold the memory that the test lacks, so test again at its next start.
     if (isRunning && /shared memory/.test(first)) return undefined;
     let working = before.filter(({ name }) => wanted.some((each) => each.name === name));
-    // Then something else is wrong, and the start says what.
+    // If the old settings fail too, something else is wrong, and the real start will report it.
     if ((await failureWith(working)) !== undefined) return undefined;
     for (const setting of fresh) {
       const next = [...working.filter(({ name }) => name !== setting.name), setting];

@@ -1,6 +1,6 @@
 /**
- * Subscriptions of logical replication. A publisher forgets each change once the subscriber has confirmed it. So no subscription may run in files that could be
- * given up again, as during an upgrade, and none in a copy.
+ * Logical replication subscriptions. A publisher discards each change once the subscriber has confirmed it. So no subscription may run in a copy, or
+ * in a data directory that could be rolled back, as during an upgrade.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { RdsError } from '../contract.ts';
@@ -25,14 +25,14 @@ const pausedIn = async (sql: Sql): Promise<string[]> => JSON.parse((await readKe
 const alter = (socket: Socket, { database, name }: Subscription, action: 'enable' | 'disable'): Promise<unknown> =>
   withSql(socket, (sql) => sql.unsafe(`alter subscription ${quoteName(name)} ${action}`), database);
 
-/** Disables those that are enabled, and waits until their workers have ended. The database remembers them for `resumeSubscriptions`. @returns their names */
+/** Disables the enabled subscriptions, records them for `resumeSubscriptions`, and waits for their workers to exit. @returns their names */
 export function pauseSubscriptions(socket: Socket): Promise<string[]> {
   return withSql(socket, async (sql) => {
     const enabled = (await subscriptionsOf(sql)).filter(({ isEnabled }) => isEnabled);
     if (enabled.length === 0) return [];
     await writeKept(sql, 'paused subscriptions', JSON.stringify([...new Set([...(await pausedIn(sql)), ...enabled.map(keyOf)])]));
     for (const each of enabled) await alter(socket, each, 'disable');
-    // A worker that is still connecting to its publisher would not notice.
+    // Terminates the workers, because one that is still connecting to its publisher would not notice.
     while ((await sql`select pg_terminate_backend(pid) from pg_stat_subscription where pid is not null`).length > 0)
       await delay(WORKERS_END_POLL_MS);
     return enabled.map(({ name }) => name);
@@ -49,8 +49,8 @@ export function resumeSubscriptions(socket: Socket): Promise<void> {
 }
 
 /**
- * For restored files. Without the name of its slot, a subscription can neither take the changes of the original's slot nor drop it. `keepsSlots`: the files
- * take the place of the original, with all its log. @returns notes for people
+ * Disables the subscriptions of a restored copy and clears their slot names, so that they can neither consume nor drop the original's slots.
+ * `keepsSlots`: the copy replaces the original, with all its WAL. @returns notes for the user
  */
 export function detachSubscriptions(socket: Socket, keepsSlots: boolean): Promise<string[]> {
   return withSql(socket, async (sql) => {
@@ -64,16 +64,16 @@ export function detachSubscriptions(socket: Socket, keepsSlots: boolean): Promis
   });
 }
 
-/** What pg_upgrade keeps only from version 17 on. */
+/** The state of a subscription, which pg_upgrade preserves only from version 17 on. */
 export interface SubscriptionState {
   database: string;
   name: string;
-  /** How far it has applied the log of its publisher. */
+  /** How far the subscription has applied its publisher's WAL. */
   lsn: string | null;
   tables: { name: string; state: string; lsn: string | null }[];
 }
 
-/** Errors: PostgresFailed, while one copies a table. */
+/** Errors: PostgresFailed, while a subscription is still copying a table. */
 export async function readSubscriptionStates(socket: Socket): Promise<SubscriptionState[]> {
   const found = await inEachDatabase(socket, async (sql, database) => {
     const rows =

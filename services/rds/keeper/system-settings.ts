@@ -1,4 +1,7 @@
-/** `alter system` writes a file of one instance, and nothing into the log. The primary stores those settings in the database, and the others take them from there. */
+/**
+ * Replicates `alter system` settings, which Postgres writes to a local file and not to the WAL. The primary stores them in a table, and the other
+ * instances read them from there.
+ */
 import { readFile } from 'node:fs/promises';
 import { hasErrno } from '../../base/errno.ts';
 import { isCarried, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
@@ -6,7 +9,7 @@ import { type Socket, type Sql, withSql } from './connect.ts';
 import { type Home, writeOwn } from './home.ts';
 import { readKept, writeKept } from './kept-values.ts';
 
-/** The stored settings when this instance last had them. It tells which side has changed. */
+/** The stored settings as of this instance's last sync. Comparing with them shows which side has changed. */
 const SYNCED_FILE = 'system-settings.conf';
 const fileIn = (directory: string | number): string => `${directory}/postgresql.auto.conf`;
 export const readText = (home: Home, name: string): Promise<string | undefined> =>
@@ -27,11 +30,11 @@ export async function storedSystemSettings(socket: Socket): Promise<SystemSettin
   return text === undefined ? undefined : parseSystemSettings(text);
 }
 
-/** For restored files that start with other settings than the stored ones, which their first primary then replaces. */
+/** Marks the stored settings as seen, so that a restored copy that starts with other settings overwrites them instead of adopting them. */
 export const markSynced = (home: Home, stored: readonly SystemSetting[]): Promise<void> =>
   writeOwn(home, SYNCED_FILE, systemSettingsText(stored));
 
-/** Takes the stored settings if they are new. Otherwise a primary stores its own. */
+/** Adopts the stored settings if they have changed. Otherwise a primary stores its own. */
 export function syncSystemSettings(home: Home, version: number, socket: Socket, isPrimary: boolean): Promise<void> {
   return withSql(socket, async (sql) => {
     const stored = await readKept(sql, 'system settings');
@@ -46,7 +49,7 @@ export function syncSystemSettings(home: Home, version: number, socket: Socket, 
   });
 }
 
-/** Of a standby: takes the settings of a primary that stores none, because its keeper runs an earlier release. */
+/** Standby only: copies the settings from a primary that stores none, because its keeper runs an earlier release. */
 export function copySystemSettings(home: Home, version: number, socket: Socket, password: string): Promise<void> {
   return withSql(socket, async (sql) => {
     if ((await readKept(sql, 'system settings')) !== undefined) return;

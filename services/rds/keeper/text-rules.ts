@@ -1,11 +1,11 @@
-/** How text is sorted and classified, before and after pg_upgrade. The new catalog has the collation versions of the new build, which would hide a change. */
+/** Collation and Unicode versions, compared across pg_upgrade. The new catalog records the new build's versions, which would hide a change. */
 import { adoptCollations, type Collation, collationsInUse, invalidateCollations, rebuildForUnicode } from '../../archive/client.ts';
 import { inDatabaseAt, inEachDatabase, type Socket, withSql } from './connect.ts';
 
 export interface TextRules {
   /** By database. */
   collations: Map<string, Collation[]>;
-  /** Of the provider `builtin`, which exists from version 17 on. */
+  /** Unicode version of the provider `builtin`, which exists from Postgres 17 on. */
   unicode: string | undefined;
 }
 

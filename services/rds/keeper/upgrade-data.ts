@@ -1,4 +1,4 @@
-/** Makes the files of a new major version beside the old ones, with pg_upgrade. It copies, so the old files stay as they are. */
+/** Creates the data directory of a new major version with pg_upgrade. It runs in copy mode, so the old directory stays intact. */
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { liftLimits } from '../../archive/client.ts';
@@ -29,13 +29,13 @@ export interface Upgrade extends Starter, Pick<Database, 'name' | 'parameters'> 
   signal: AbortSignal;
 }
 
-/** Early releases of version 17 don't start under pg_upgrade with a limit. */
+/** Early releases of version 17 don't start under pg_upgrade if this setting has a limit. */
 const DURING_UPGRADE = { max_slot_wal_keep_size: '-1' };
 
 const oldFiles = ({ from, ...rest }: Upgrade): Files => ({ ...rest, bin: from.bin, directory: String(from.version) });
 const newFiles = ({ to, ...rest }: Upgrade): Files => ({ ...rest, bin: to.bin, directory: `${to.version}.new` });
 
-/** `socket`: of the old Postgres, which keeps running. Errors: PostgresFailed, InvalidParameter, NoRoom. */
+/** `socket` leads to the old Postgres, which keeps running. Errors: PostgresFailed, InvalidParameter, NoRoom. */
 export async function checkUpgrade(upgrade: Upgrade, socket: Socket): Promise<void> {
   await assertRoomForCopy(upgrade.home, upgrade.from.version);
   await assertKnownParameters(upgrade);
@@ -46,7 +46,9 @@ export async function checkUpgrade(upgrade: Upgrade, socket: Socket): Promise<vo
   );
 }
 
-/** The old Postgres must have stopped. The new one is tried with the real settings, and must have every table with the same size. Errors: PostgresFailed. */
+/**
+ * The old Postgres must be stopped. The new one is tested with the real settings, and must have all tables, with equal sizes. Errors: PostgresFailed.
+ */
 export async function upgradeData(upgrade: Upgrade): Promise<void> {
   const { home, from, to, settings } = upgrade;
   if (existsSync(home.at(`${from.version}/standby.signal`))) throw new RdsError('NotPossible', 'this instance is not the primary any more');
@@ -108,7 +110,7 @@ async function runUpgrade(upgrade: Upgrade, options: readonly string[]): Promise
   }
 }
 
-/** pg_upgrade lists the objects in its way in files, and its programs have logs. Messages end at a password, such as that of a subscription. */
+/** Reads pg_upgrade's report or log files, by name. Passwords, such as a subscription's, are redacted. */
 async function linesIn(directory: string, ending: string): Promise<Map<string, string[]>> {
   const names = (await readdir(directory, { recursive: true }).catch(() => [])).filter((name) => name.endsWith(ending)).sort();
   const reader = new LogReader();

@@ -1,11 +1,11 @@
-/** Makes the users of Postgres match the record. Roles that people made by SQL are left alone. */
+/** Reconciles Postgres's roles with the record's users. Roles that were created by SQL are left alone. */
 import { ADMIN, type Database } from '../contract.ts';
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf, verifierOf } from '../passwords.ts';
 import { inEachDatabase, quoteName, type Socket, type Sql, withSql } from './connect.ts';
 import { grantToReaders, READERS, readersOf } from './readers.ts';
 
-/** How the comment on each role of the record begins. So the keeper knows what to change and to remove. */
+/** Prefix of the comment on each role that the keeper manages, so that it knows which roles to change and to remove. */
 const MARK = 'feitian rds user: ';
 
 export async function applyUsers(socket: Socket, database: Database, key: string): Promise<void> {
@@ -31,9 +31,9 @@ export async function applyUsers(socket: Socket, database: Database, key: string
         ...(found?.mark?.startsWith(`${MARK}read `) && access !== 'read' ? [`alter role ${user} nobypassrls`] : []),
         ...(found?.mark === mark ? [] : [...rightsOf(access, user, owner), `comment on role ${user} is '${mark}'`]),
       ];
-      // Several statements in one text are one transaction.
+      // Several statements in one query run as one transaction.
       if (statements.length > 0) await sql.unsafe(statements.join('; '));
-      // Open sessions would keep the rights from before.
+      // Open sessions would keep their old privileges.
       if (found?.mark?.startsWith(MARK) && found.mark !== mark) await endSessions(sql, name);
     }
     return roles.filter(({ name, mark }) => mark?.startsWith(MARK) && !wanted.has(name)).map(({ name }) => name as string);
@@ -53,7 +53,7 @@ async function convertReaders(sql: Sql, readers: readonly string[], owner: strin
   }
 }
 
-/** Whoever may write acts as the owner, so that all tables belong to one role. */
+/** The statements that grant an access level. Users who may write act as the owner, so that all tables belong to one role. */
 function rightsOf(access: string, user: string, owner: string): string[] {
   if (access === 'admin') return [];
   if (access === 'standby') return [`alter role ${user} login replication`];
@@ -64,7 +64,7 @@ function rightsOf(access: string, user: string, owner: string): string[] {
     ...(access === 'read' ? [`alter role ${user} bypassrls`] : []),
     `grant ${granted} to ${user}`,
     `revoke ${revoked}, pg_read_all_data from ${user}`,
-    // Only the user's own role has the right to replicate.
+    // Replication users keep their own role, because only that has the right to replicate.
     `alter role ${user} ${access === 'write' ? `set role ${owner}` : 'reset role'}`,
   ];
 }
@@ -72,7 +72,7 @@ function rightsOf(access: string, user: string, owner: string): string[] {
 const endSessions = (sql: Sql, name: string): Promise<unknown> =>
   sql`select pg_terminate_backend(pid, 5000) from pg_stat_activity where usename = ${name} and pid <> pg_backend_pid()`;
 
-/** What the user has made goes to the owner. */
+/** The user's objects are reassigned to the owner. */
 async function removeUser(socket: Socket, name: string, owner: string): Promise<void> {
   const user = quoteName(name);
   await withSql(socket, async (sql) => {

@@ -1,4 +1,4 @@
-/** What a trial restore checks in the restored files. */
+/** Verifies the data of a test restore. */
 import { collationsInUse, hasChanged, liftLimits } from '../../archive/client.ts';
 import { messageOf } from '../../base/errors.ts';
 import { RdsError } from '../contract.ts';
@@ -19,7 +19,7 @@ export async function verifyCopy(socket: Socket): Promise<void> {
   });
 }
 
-/** Postgres verifies the checksums of what it reads. */
+/** Reads every table, which makes Postgres verify the page checksums. */
 async function readAllTables(sql: Sql): Promise<void> {
   await sql.unsafe('set enable_indexonlyscan = off; set enable_indexscan = off; set enable_bitmapscan = off');
   const tables =
@@ -27,7 +27,7 @@ async function readAllTables(sql: Sql): Promise<void> {
   for (const { name } of tables) await sql.unsafe(`select count(*) from only ${name}`);
 }
 
-/** Finds indexes that another library has sorted although the catalog does not say so, as after a pg_upgrade by hand. */
+/** Finds indexes that were sorted by another collation version than the catalog records, as after a manual pg_upgrade. */
 async function checkTextIndexes(sql: Sql, database: string): Promise<void> {
   const oids = (await collationsInUse(sql)).filter((each) => !hasChanged(each)).map(({ oid }) => oid);
   const indexes = await sql`select indexrelid as oid, indexrelid::regclass::text as name

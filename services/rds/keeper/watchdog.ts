@@ -1,10 +1,10 @@
 /**
- * Decides when an instance is killed and started again. Postgres is healthy only while a new connection answers a query.
+ * Decides when an instance is killed and restarted. Postgres is healthy only while a new connection answers a query.
  *
- * An instance that is silent is killed at once if there are others, so that one of them can take over. The only instance gains nothing from a restart while it is
- * overloaded or waits for its disk: it would lose its connections and caches, and then face the same load during crash recovery.
+ * A silent instance is killed at once if there are others, so that one of them can take over. A single instance gains nothing from a restart while it
+ * is overloaded or waits for its disk: it would lose its connections and caches, and then face the same load during crash recovery.
  *
- * The watchdog counts its own ticks, so a pause of the whole machine blames nobody.
+ * The watchdog counts ticks instead of clock time, so a pause of the whole host is not taken for a hang.
  */
 import { messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
@@ -26,7 +26,7 @@ type Part = 'Postgres' | 'Patroni' | 'the disk';
 export interface WatchdogOptions {
   /** Whether the database has no other instance. */
   isAlone(): boolean;
-  /** Whether Postgres runs on a processor, or waits for one or for the disk. */
+  /** Whether Postgres is using the CPU, or waiting for the CPU or the disk. */
   isBusy(): boolean;
   /** Whether the file `postmaster.pid` says that Postgres accepts connections. */
   claimsReady(): Promise<boolean>;
@@ -35,7 +35,7 @@ export interface WatchdogOptions {
 export class Watchdog {
   readonly #options: WatchdogOptions;
   readonly #silentMs = new Map<Part, number>();
-  /** Time for which a part has been silent while Postgres was not busy. */
+  /** How long a component has been silent while Postgres was not busy. */
   #stalledMs = 0;
   /** The error with which the health query keeps failing. */
   #refusal: { message: string; isCurable: boolean; ms: number } | undefined;
@@ -53,12 +53,12 @@ export class Watchdog {
     return refusal && refusal.ms >= REPORT_AFTER_MS ? `Postgres refuses connections: ${refusal.message}` : undefined;
   }
 
-  /** The part is watched from its first sign of life on. */
+  /** Records a sign of life. A component is watched from its first one on. */
   heard(part: Part): void {
     this.#silentMs.set(part, 0);
   }
 
-  /** Notes the outcome of the health query. @returns undefined if it has failed */
+  /** Records the outcome of the health query. @returns undefined if it has failed */
   async watch<T>(query: Promise<T>): Promise<T | undefined> {
     try {
       const result = await query;
@@ -69,7 +69,7 @@ export class Watchdog {
       const code = String((error as { code?: unknown }).code);
       if (NO_ANSWER.test(code)) return undefined;
       this.heard('Postgres');
-      // An error that was there from the start would be there after the next start too.
+      // A restart would not cure an error that was there from the start.
       const isCurable = this.#hasAnswered && !OUT_OF_RESOURCES.test(code);
       const ms = this.#refusal?.isCurable === isCurable ? this.#refusal.ms : 0;
       const hasLostSocket = code === 'ENOENT' && this.#hasAnswered && (await this.#options.claimsReady());
@@ -88,7 +88,7 @@ export class Watchdog {
     }
   }
 
-  /** Lets TICK_MS pass. @returns why the instance must be killed, if it must */
+  /** Advances the watchdog by TICK_MS. @returns why the instance must be killed, if it must */
   tick(): string | undefined {
     for (const [part, ms] of this.#silentMs) this.#silentMs.set(part, ms + TICK_MS);
     const refusal = this.#refusal;
