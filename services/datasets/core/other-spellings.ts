@@ -27,10 +27,7 @@ const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?
 export const AMBIGUOUS_POINTS = 'its dots, which can separate thousands or decimals in a table with decimal commas';
 const POINTS: Meaning = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
 
-/**
- * @param because an example value and its location: `"1,5" in /a.csv, row 2`
- * @param before the type of the preceding values
- */
+/** @param because an example and its location: `"1,5" in /a.csv, row 2` @param before the type of the preceding values */
 export function spellingNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
   if (because === AMBIGUOUS_POINTS) return `${column}: text, because of ${because}; to compare it, write ${waysOf(column, POINTS)}`;
   const value = exampleIn(because);

@@ -1,6 +1,4 @@
-/**
- * Opens an in-memory DuckDB, for one attempt or for the query service. The module is imported lazily, because loading it takes 60 ms and much memory.
- */
+/** Opens an in-memory DuckDB, for one attempt or for the query service. It is imported lazily: loading takes 60 ms and much memory. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
 import { DatasetError } from '../contract.ts';

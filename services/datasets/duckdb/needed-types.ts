@@ -62,10 +62,7 @@ export async function chooseTypes(
   return { problem, ...(cause ? { cause } : {}), reasons };
 }
 
-/**
- * Makes columns of locale-formatted numbers such as `1.234,50` numeric, unless the query uses them as text. @returns a column that the query uses
- * both ways
- */
+/** Makes columns such as `1.234,50` numeric, unless the query uses them as text. @returns a column that the query uses both ways */
 async function chooseRegional(
   connection: DuckDBConnection,
   texts: readonly string[],

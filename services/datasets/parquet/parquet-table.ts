@@ -43,10 +43,7 @@ async function byTypes(connection: DuckDBConnection, files: StoredFile[], planne
   return inGroups(files, ({ path }) => types.get(path) ?? '');
 }
 
-/**
- * Builds a query that reads the files with the planned columns, null where the files lack one. @param planned if empty, the files' own columns are
- * used
- */
+/** Selects the planned columns from the files, as null where they lack one. @param planned if empty, the files' own columns are used */
 export async function parquetQuery(
   connection: DuckDBConnection,
   files: readonly StoredFile[],

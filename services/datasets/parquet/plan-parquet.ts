@@ -1,7 +1,4 @@
-/**
- * Computes the merged schema of Parquet files, so that all instances read them with the same types. Only each file's footer is fetched, into an
- * otherwise empty file.
- */
+/** Merges the schemas of Parquet files, so that all instances read them with the same types. Only the footers are fetched. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';

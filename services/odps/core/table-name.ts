@@ -1,7 +1,4 @@
-/**
- * In the catalogue, a table has a single lowercase name: `sales.orders`, or just `orders` in the default schema. The schema is the part before the
- * first dot.
- */
+/** A table's catalogue name is lowercase: `sales.orders`, or just `orders` in the default schema. The schema ends at the first dot. */
 import type { TokenReader } from './token-reader.ts';
 
 export const DEFAULT_SCHEMA = 'public';

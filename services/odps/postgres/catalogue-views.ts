@@ -103,10 +103,7 @@ const VIEWS: Readonly<Record<string, string>> = {
     from own_columns c join own_tables t on t.oid = c.relation join pg_type on pg_type.oid = c.type`,
 };
 
-/**
- * Catalogue tables that are always empty, with their columns. A name that ends in `id` or `#` is a number, `?` marks a boolean, and `[]` a list of
- * numbers.
- */
+/** Columns of the always-empty catalogue tables. The suffix `id` or `#` marks a number, `?` a boolean, and `[]` a list of numbers. */
 const EMPTY: Readonly<Record<string, string>> = {
   pg_attrdef: 'oid adrelid adnum# adbin adsrc',
   pg_index: `indexrelid indrelid indnatts# indnkeyatts# indisunique? indisprimary? indisexclusion? indimmediate? indisclustered? indisvalid? indcheckxmin? indisready?

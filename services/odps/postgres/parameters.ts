@@ -21,10 +21,7 @@ const WIDER: readonly string[] = ['int2', 'int4', 'int8', 'numeric', 'float4', '
 
 export const isOpen = ({ typeId }: DuckDBType): boolean => typeId === Id.ANY || typeId === Id.SQLNULL;
 
-/**
- * `declared` is the client's type, if any, and `expected` is the type that the engine inferred. `guess` applies if neither is known, as in `select
- * $1`.
- */
+/** `declared` is the client's type, and `expected` the engine's inferred one. `guess` applies if neither is known, as in `select $1`. */
 export function planParameter(declared: PostgresType | undefined, expected: DuckDBType, guess: PostgresType): Parameter {
   const own = isOpen(expected) ? undefined : postgresTypeOf(expected);
   // Many clients send everything as text, and expect it to be coerced to the type that the query needs.

@@ -22,10 +22,7 @@ export interface Snapshot {
 /** The keys of rows in each part of a snapshot. */
 export type SnapshotKeys = Readonly<Record<keyof Snapshot, readonly string[]>>;
 
-/**
- * Reads the snapshot in one statement, so no Postgres transaction stays open while a client is idle.
- * @param locked reads only these rows, and locks them
- */
+/** Uses one statement, so no Postgres transaction stays open while a client idles. @param locked reads and locks only these rows */
 export async function readSnapshot(db: Queryable, locked?: SnapshotKeys): Promise<Snapshot> {
   const only = (part: keyof Snapshot, key: string, type: string) =>
     locked
