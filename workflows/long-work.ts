@@ -1,9 +1,10 @@
 /**
- * The shape of all long work, such as a backup, the balancing of disks, or nodes that join. People can see its plan and progress, pause and resume it, change its
- * rate, and cancel it. If it fails, the failure has the root cause.
+ * The common frame of long-running workflows, such as a backup, disk balancing, or adding nodes. Users can query the plan and progress, pause and
+ * resume the work, change its rate, and cancel it. If it fails, the failure has the root cause.
  *
- * Long work is a series of *steps*. A step is an activity that starts nothing new once it is cancelled, and returns what it has done until then. A pause or a new
- * rate cancels the running steps, so both act at once. Long work can start other long work as a child, which then follows it.
+ * Long work is a series of *steps*. A step is an activity that starts nothing new once it is cancelled, and returns what it has done until then. A
+ * pause or a new rate cancels the running steps, so both take effect at once. Long work can start other long work as a child, which follows its
+ * pauses and rate.
  */
 import {
   CancellationScope,
@@ -34,7 +35,7 @@ const planQuery = defineQuery<unknown>('plan');
 const pauseUpdate = defineUpdate<void>('pause');
 const resumeUpdate = defineUpdate<void>('resume');
 const setRateUpdate = defineUpdate<void, [perSecond: number | null]>('setRate');
-/** From the parent to its child. */
+/** From the parent to its child: the current pause state and rate. */
 const followSignal = defineSignal<[Pace]>('follow');
 /** From the child to its parent: the answer to the child's query `progress`. */
 const childProgressSignal = defineSignal<[unknown]>('childProgress');
@@ -56,22 +57,22 @@ export interface Shape {
   user: string;
   /** The text that the Temporal Web UI shows. */
   details(): string;
-  /** Of the rate. */
+  /** The unit of the rate. */
   unit: 'bytes' | 'objects' | 'items';
   /** @default any whole number */
   rateMax?: number;
-  /** What holds without a rate. @default 'no limit' */
+  /** Describes the limit that applies if no rate is set. @default 'no limit' */
   withoutRate?: string;
-  /** Whether steps can be cancelled. Asked each time, so that it can be a patch. @default yes */
+  /** Whether running steps can be cancelled. A function, so that it can call `patched`. @default true */
   endsStepsEarly?(): boolean;
-  /** Whether a new rate adds an event to the history, like a change of the phase. Backups never did this, and their histories must replay. @default yes */
+  /** Whether a new rate adds an event to the history, as a phase change does. Backups opt out, so that their histories replay. @default true */
   recordsRate?: boolean;
 }
 
 export interface Ending {
-  /** Restores what was before, if the work fails or is cancelled. */
+  /** Rolls back the work if it fails or is cancelled. */
   undo?: (error: unknown) => Promise<void>;
-  /** What a person should know of cancelled work. */
+  /** The message shown if the work is cancelled. */
   cancelled?: string;
 }
 
@@ -125,8 +126,8 @@ export class LongWork<Phase extends string> {
   }
 
   /**
-   * Runs one step. `count` gets what it did, also if it was cancelled. @returns undefined if it was cancelled before it began, because of a pause or a new rate:
-   * then run it again
+   * Runs one step. `count` gets its result, even if it was cancelled. @returns undefined if a pause or a new rate cancelled it before it began; the
+   * caller should then run it again
    */
   async step<T>(run: () => Promise<T>, count: (done: T) => void): Promise<T | undefined> {
     const scope = new CancellationScope();
@@ -149,7 +150,7 @@ export class LongWork<Phase extends string> {
     await condition(() => !this.#state.paused);
   }
 
-  /** Waits while the work is paused, and repeats `hold` every half hour, for what would expire after an hour. */
+  /** Waits while the work is paused, and calls `hold` every half hour, to renew leases that expire after an hour. */
   async holdWhilePaused(hold: () => Promise<void>): Promise<void> {
     while (this.#state.paused) {
       await hold();
@@ -157,13 +158,13 @@ export class LongWork<Phase extends string> {
     }
   }
 
-  /** Runs other long work, which follows the pauses and rates of this one. `seen` gets its progress after each step. */
+  /** Runs other long work as a child that follows this one's pauses and rate. `seen` gets the child's progress after each step. */
   async child<Progress>(
     type: string,
     options: ChildWorkflowOptions & { args: [unknown] },
     seen: (progress: Progress) => void,
   ): Promise<void> {
-    // The options have the rate of now.
+    // The child's options were built with the current rate.
     const { rate } = this.#state;
     await this.unpaused();
     setHandler(childProgressSignal, (progress) => {
@@ -181,7 +182,7 @@ export class LongWork<Phase extends string> {
     }
   }
 
-  /** Tells the parent, if there is one, what is done. */
+  /** Sends the progress to the parent workflow, if there is one. */
   async report(): Promise<void> {
     const { parent } = workflowInfo();
     if (!parent) return;
@@ -194,7 +195,7 @@ export class LongWork<Phase extends string> {
     setCurrentDetails(this.#shape.details());
   }
 
-  /** The same, and makes the phase searchable. This adds an event to the history. */
+  /** Like `show`, and also updates the phase's search attribute. This adds an event to the history. */
   record(): void {
     this.show();
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: this.#state.phase }]);

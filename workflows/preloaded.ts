@@ -1,9 +1,9 @@
 /**
- * Modules that all workflows of a worker share. Temporal loads every other module again for each workflow that starts, and building the schemas would take ten
- * times longer than all the rest of it. Only modules whose results never change belong here.
+ * Modules that all workflows of a worker share. Temporal reloads every other module for each workflow, and building the schemas would take ten times
+ * longer than the rest of a start. Only modules without mutable state belong here.
  *
- * Temporal freezes what it shares, with all that is inside. But zod's schemas add methods to themselves at their first use. A module that is frozen already is
- * left alone, so this freezes the modules with schemas, and not the schemas.
+ * Temporal deep-freezes shared modules, but Zod's schemas add methods to themselves at first use. Temporal skips a module that is already frozen, so
+ * this shallowly freezes the modules with schemas, which leaves the schemas mutable.
  */
 import * as ace from '../services/ace/contract.ts';
 import * as backup from '../services/backup/contract.ts';

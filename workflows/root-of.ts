@@ -7,7 +7,7 @@ export function rootOf(error: unknown): Error {
   return root;
 }
 
-/** The failure for a workflow: its root cause, without what Temporal has wrapped around it. A cancellation stays one. */
+/** Unwraps an error to its root cause, as a non-retryable workflow failure. Cancellations are returned unchanged. */
 export function explained(error: unknown): unknown {
   const root = rootOf(error);
   if (isCancellation(error) || !(root instanceof ApplicationFailure)) return error;

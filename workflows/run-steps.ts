@@ -1,4 +1,4 @@
-/** Long work that a service does a step at a time, each from where the one before has ended. */
+/** Drives long-running work that a service does in steps, each resuming from the previous step's cursor. */
 import { ActivityCancellationType, allHandlersFinished, condition, continueAsNew, sleep, workflowInfo } from '@temporalio/workflow';
 import type { SteppedState, WorkStep } from '../services/base/stepped-state.ts';
 import type { LongWork } from './long-work.ts';
@@ -14,18 +14,18 @@ export const STEP_OPTIONS = {
 /** The first steps are short, so that progress is visible soon. */
 const FIRST_STEPS = 5;
 const [FIRST_MS, STEP_MS] = [2_000, 15_000];
-/** After a step that met an obstacle. Each further one in a row doubles it. */
+/** Backoff after a step that was blocked by an obstacle. It doubles with each consecutive one. */
 const [WAIT_MS, WAIT_MS_MAX] = [2_000, 30_000];
 
 export interface Steps {
   /** Whether an earlier run has begun the work. */
   isContinued: boolean;
   step(summary: string, request: { stepMs: number; cursor?: string; objectsPerSecond?: number }): Promise<WorkStep>;
-  /** The argument for the next run, when the history has grown long. */
+  /** The argument for continue-as-new, when the history has grown long. */
   nextDocument(): object;
 }
 
-/** Returns when the work is done. */
+/** Runs steps until the work is done. */
 export async function runSteps(long: LongWork<SteppedState['phase']>, state: SteppedState, steps: Steps): Promise<void> {
   let waitMs = WAIT_MS;
   for (let count = 1; ; count++) {

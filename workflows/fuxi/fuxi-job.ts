@@ -82,7 +82,7 @@ const STEP = {
 /** Planning has a time limit, because a plan that crashes its worker must not be retried forever. Nothing is lost if planning fails. */
 const PLANNING = { ...STEP, scheduleToCloseTimeout: '15 minutes' } as const;
 
-/** @param steered by people, before the job started again by itself */
+/** @param controls the pause and priority settings that carry over when the job restarts itself (continue-as-new) */
 export async function fuxiJob(given: unknown, steered?: Steered): Promise<JobResult> {
   beginCountingJob();
   const { document, problems, notes, repeats } = await startOf(given, steered !== undefined);
@@ -144,7 +144,7 @@ function readDocument(document: unknown): ParsedJob {
   }
 }
 
-/** A TaskMaster that runs now. */
+/** Handle on a running TaskMaster. */
 interface Running {
   task: string;
   control(control: Control): Promise<void> | void;
@@ -153,35 +153,35 @@ interface Running {
 
 class JobRun {
   readonly state: JobState;
-  /** With the stages of its queries, once it is planned. */
+  /** The job, with its SQL tasks expanded into stages once it is planned. */
   #job: Job;
   readonly #document: unknown;
   #planned: PlannedJob | undefined;
   readonly #running = new Set<Running>();
-  /** How many have not ended, including those that are being started. */
+  /** Number of TaskMasters that have not ended, including those that are being started. */
   #taskMasters = 0;
   /** TaskMasters that are part of this workflow, by name. */
   readonly inJob = new Map<string, TaskMasterRunner>();
   readonly #lost: Omit<ShuffleLostSignal, 'reader'>[] = [];
   readonly #repairing = new Map<string, Promise<void>>();
-  /** Its `timeout` counts from here, and not while it waits for others. */
+  /** Start of the job's `timeout`, which excludes the wait for other jobs. */
   #begunAtMs = workflowInfo().startTime.getTime();
   #repairs = 0;
   #exchanges = 0;
-  /** TaskMasters that were part of this workflow and have ended. Each exchange names them all, since an earlier one may have been cancelled. */
+  /** In-job TaskMasters that have ended. Each exchange lists them all, since an earlier exchange may have been cancelled. */
   readonly #ended: string[] = [];
   readonly #givingBack: Promise<void>[] = [];
   #repairFailure: unknown;
   /** Set if this run was reset in Temporal to a point after its planning. The plan then refers to private files that the previous run has deleted. */
   #inheritsPlan = false;
-  /** A run that is reset to this event plans again. */
+  /** The history event to which a user should reset the run so that it plans again. */
   #plannedAtEvent = 0;
   /** See short-steps.ts. */
   #shortSteps = false;
   #timersWait = false;
   #reportsLess = false;
   #turns: Turns | undefined;
-  /** The TaskMasters are part of this workflow. */
+  /** Whether the TaskMasters run inside this workflow instead of as children. */
   #hasTasksInJob = false;
   /** After a reset, TaskMasters of the previous run may still be ending. A suffix avoids workflow ids that are in use. */
   #childSuffix = '';
@@ -196,7 +196,7 @@ class JobRun {
     setCurrentDetails(jobDetails(this.state.progress(), this.state.plan, workflowInfo().namespace));
   }
 
-  /** Ends without work and without a record, because another run has the same date. */
+  /** Ends this run without work and without a record, because the run `workflowId` has the same date. */
   leaveTo(workflowId: string): JobResult {
     this.state.startNotes = [`the clocks have gone back, and ${workflowId} is the run for this time, so this run does nothing`];
     this.#enter('done');
@@ -212,7 +212,7 @@ class JobRun {
       { key: SEARCH_ATTRIBUTE_KEYS.priority, value: priority },
       { key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'planning' },
     ]);
-    // Each patch adds two events, so the newest stands for those before it.
+    // Each patch marker adds two events, so the newest patch implies the earlier ones.
     this.#reportsLess = patched('fewer-reports');
     this.#turns = this.#reportsLess || patched('steps-take-turns') ? new Turns() : undefined;
     this.#timersWait = this.#turns !== undefined || patched('tasks-in-job');
@@ -231,7 +231,7 @@ class JobRun {
     return await continueAsNew<typeof fuxiJob>(corrected, this.state.steered());
   }
 
-  /** The document with other types for a table, if the samples of its files were misleading. A signature holds only for the document as it was. */
+  /** Returns the document with corrected column types, if sampling inferred wrong ones. Not for signed jobs: it would void the signature. */
   #corrected(error: unknown): unknown {
     const root = rootOf(error);
     if (isCancellation(error) || !(root instanceof ApplicationFailure) || this.#job.submitter) return undefined;
@@ -259,7 +259,7 @@ class JobRun {
     this.#repairs = planned.finished?.repairs ?? 0;
     this.#enter('running');
     await this.#runTasks();
-    // A small job publishes within milliseconds. Lists of jobs need not show that, which would cost Temporal one more write.
+    // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
     this.#enter('publishing', { isListed: !(this.#reportsLess && this.#hasTasksInJob) });
     const publications = this.state.publications();
     if (publications.length > 0) {
@@ -276,14 +276,14 @@ class JobRun {
     return this.state.result();
   }
 
-  /** The history of a run that was reset holds the plan of each run before it, and can end after any of them. */
+  /** Plans the job, and plans again after a reset. The history of a reset run can contain the plans of several earlier runs. */
   async #planForThisRun(): Promise<PlannedJob> {
     const { runId } = workflowInfo();
     for (let resets = 0; ; resets++) {
       const planned = await this.#plan();
       this.#plannedAtEvent = workflowInfo().historyLength + 1;
       this.#inheritsPlan = planned.runId !== undefined && planned.runId !== runId;
-      // Of the run that made the plan, as a run that is reset once more finds its tasks under these names.
+      // Use the id of the run that made the plan, so that a further reset replays the same child workflow ids.
       if (resets > 0) this.#childSuffix = `.${(planned.runId ?? runId).slice(-8)}`;
       if (!this.#inheritsPlan || !patched(resets === 0 ? 'plan-again-after-reset' : `plan-again-after-reset-${resets + 1}`)) return planned;
     }
@@ -314,7 +314,7 @@ class JobRun {
         scope.cancel();
         await CancellationScope.nonCancellable(async () => {
           await Promise.allSettled([...started.values(), repairLoop, ...this.#repairing.values()]);
-          // A task has failed as soon as one of its TaskMasters has. A retry needs the workflow ids of the others.
+          // A task fails as soon as one of its TaskMasters does. Wait for the others, because a retry reuses their workflow ids.
           if (this.#taskMasters > 0 && patched('all-task-masters-end')) await condition(() => this.#taskMasters === 0);
         });
       }
@@ -406,8 +406,8 @@ class JobRun {
     } catch (error) {
       // A failed TaskMaster puts its progress into the details of its failure.
       const root = rootOf(error);
-      const [told] = root instanceof ApplicationFailure ? ((root.details ?? []) as [FailedTask?]) : [];
-      if (told?.progress) this.state.report(task.name, shard, { ...told.progress, running: 0 }, told.decisions, Date.now());
+      const [failed] = root instanceof ApplicationFailure ? ((root.details ?? []) as [FailedTask?]) : [];
+      if (failed?.progress) this.state.report(task.name, shard, { ...failed.progress, running: 0 }, failed.decisions, Date.now());
       throw error;
     } finally {
       this.#taskMasters--;
@@ -542,12 +542,12 @@ class JobRun {
   }
 
   setBackup(task: string, enabled: boolean): Promise<void> {
-    // TaskMasters that start later, too.
+    // Also applies to TaskMasters that start later.
     this.#job.tasks[task]!.backup.enabled = enabled;
     return this.control(() => ({ backup: enabled }), task);
   }
 
-  /** Tells the running TaskMasters, of one task or of all. */
+  /** Sends a control message to the running TaskMasters of the task `only`, or of all tasks. */
   async control(controlOf: (task: string) => Control, only?: string): Promise<void> {
     this.show();
     const told = [...this.#running].filter(({ task }) => only === undefined || task === only);
@@ -556,13 +556,13 @@ class JobRun {
 
   // ---- FuxiMaster ----
 
-  /** Gives back the containers of tasks that have ended. If another task starts at once, that happens in its first exchange, and it gets them. */
+  /** Releases the containers of ended tasks. A task that starts immediately does this in its first exchange instead, and gets them. */
   #giveBack(): void {
     if (this.#ended.length > 0)
       this.#givingBack.push(CancellationScope.nonCancellable(() => this.#exchangeNothing({ ended: [...this.#ended] })));
   }
 
-  /** FuxiMaster has restarted, and waits until all TaskMasters have sent what they hold. A job that has none says so. */
+  /** FuxiMaster has restarted, and waits for every TaskMaster's containers. A job without TaskMasters sends an empty exchange. */
   async resync(epoch: string): Promise<void> {
     for (const task of this.inJob.values()) task.resync(epoch);
     if (this.inJob.size === 0) await this.#exchangeNothing({ epoch });
@@ -595,7 +595,7 @@ class JobRun {
 
   // ---- end of the job ----
 
-  /** @param again the job starts again, so it has not failed */
+  /** @param again the job is about to restart itself, so it does not count as failed */
   async #cleanUp(failure: unknown, again: boolean): Promise<void> {
     const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
     if (!again) count('jobs', 1, { outcome });
@@ -623,7 +623,7 @@ class JobRun {
     if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
   }
 
-  /** Empty if no task has finished. */
+  /** The finished tasks to keep for a retry. Empty if there are none. */
   #finished(): { finished?: FinishedTasks } {
     const { digest, tasks: planned = {} } = this.#planned ?? {};
     const done = this.state.done();

@@ -1,6 +1,6 @@
 /**
- * Gives Shennong the record of a job, apart from the job itself. A job with `due` starts one that waits until then, and is cancelled if the job ends before. A job
- * that ends while Shennong is down leaves one that goes on trying.
+ * Delivers the record of a job to Shennong, independently of the job. A job with `due` starts this workflow to wait for the deadline, and cancels it
+ * if the job ends in time. A job that ends while Shennong is down starts it to keep retrying.
  */
 import { CancellationScope, isCancellation, proxyActivities, sleep } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
@@ -9,7 +9,7 @@ import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 const { recordJob } = proxyActivities<Activities>({
   startToCloseTimeout: '20 seconds',
   scheduleToCloseTimeout: '7 days',
-  // Each job that ends during an outage leaves one of these, so they must not ask often.
+  // Every job that ends during an outage leaves such a workflow, so retries must be infrequent.
   retry: { initialInterval: '1 second', backoffCoefficient: 1.5, maximumInterval: '10 minutes' },
 });
 
@@ -20,6 +20,6 @@ export async function fuxiReport(record: JobRecord): Promise<void> {
     if (isCancellation(error)) return;
     throw error;
   }
-  // A job that ends now was late all the same.
+  // Not cancellable: a job that ends after its deadline was still late.
   await CancellationScope.nonCancellable(() => recordJob.executeWithOptions({ summary: `${record.name} is ${record.outcome}` }, [record]));
 }

@@ -1,6 +1,4 @@
-/**
- * The TaskMaster of a large task, or of a shard of it, as a child workflow of the job. So the history of the job stays short. Small tasks run in the job itself.
- */
+/** The TaskMaster of a large task, or of one shard, as a child workflow that keeps the job's history short. Small tasks run in the job. */
 
 import { getExternalWorkflowHandle, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';
@@ -51,12 +49,12 @@ export async function fuxiTask(asked: TaskMasterRunnerInput): Promise<TaskRunRes
 
 async function withFacts(input: TaskMasterRunnerInput, path: string): Promise<TaskMasterRunnerInput> {
   const { indexes } = input.instances;
-  const summary = `sizes and places of the input of ${quantity(indexes.length, 'instance')}`;
+  const summary = `sizes and locations of the input of ${quantity(indexes.length, 'instance')}`;
   const facts = await runStep(true, READING, (steps) => steps.readFacts.executeWithOptions({ summary }, [{ path, indexes }]));
   return { ...input, instances: { indexes, ...facts } };
 }
 
-/** Sends signals to the job, and spaces those with the progress, because Temporal accepts 10,000 signals for one workflow. */
+/** Sends signals to the parent job. Progress signals are throttled, because Temporal accepts 10,000 signals per workflow. */
 class ParentJob implements TaskOwner {
   readonly turns: Turns | undefined;
   readonly #input: TaskMasterRunnerInput;

@@ -1,4 +1,7 @@
-/** Before a job reads its document, it finds its date. That depends on what has started it: a person, or a schedule of Feitian or of a Temporal client. */
+/**
+ * Determines a job's date before its document is parsed. That depends on what started the job: a user, or a schedule created by Feitian or by a
+ * Temporal client.
+ */
 import { defineSearchAttributeKey } from '@temporalio/common';
 import { patched, upsertMemo, workflowInfo } from '@temporalio/workflow';
 import type { Problem } from '../../services/base/problems.ts';
@@ -20,15 +23,15 @@ const SCHEDULED_BY = defineSearchAttributeKey('TemporalScheduledById', 'KEYWORD'
 const READING = { startToCloseTimeout: '30 seconds', retry: { initialInterval: '1 second', maximumInterval: '15 seconds' } } as const;
 
 export interface JobStart {
-  /** With its date, if it needs one. */
+  /** The job document, with its date filled in if it needs one. */
   document: unknown;
   problems: Problem[];
   notes: string[];
-  /** The id of the run that its schedule has started for the same local time, before the clocks went back. */
+  /** Workflow id of the run that the schedule started for the same local time, before the clocks went back. */
   repeats?: string;
 }
 
-/** @param isRestart the job has started again by itself, with the document that this gave it */
+/** @param isRestart the job has restarted itself, so `given` was already checked */
 export async function startOf(given: unknown, isRestart: boolean): Promise<JobStart> {
   const isReadable = typeof given === 'object' && given !== null;
   const found = isReadable && !isRestart ? await checkStart(given as Fields) : {};
@@ -38,7 +41,7 @@ export async function startOf(given: unknown, isRestart: boolean): Promise<JobSt
 async function checkStart(document: Fields): Promise<Partial<JobStart>> {
   const { typedSearchAttributes, cronSchedule, memo } = workflowInfo();
   const scheduleId = typedSearchAttributes.get(SCHEDULED_BY);
-  // Only `feitian job` sets this, and it has given its warnings.
+  // Only `feitian job` sets `memo.source`, and it has already shown its warnings.
   const isOfClient = memo?.source === undefined;
   if (scheduleId === undefined) {
     const problems = cronSchedule ? cronWorkflowProblems(document) : [];
@@ -65,7 +68,10 @@ async function readSchedule(scheduleId: string, document: Fields): Promise<Parti
   };
 }
 
-/** When clocks go back, Temporal may start two runs for one time, or only the second. It ends the id of each with its instant. */
+/**
+ * Finds an earlier run for the same local time. When clocks go back, Temporal may start two runs for one time, or only the second. Each workflow id
+ * ends with its scheduled timestamp.
+ */
 async function earlierTwin(document: Fields): Promise<string | undefined> {
   const { workflowId, memo } = workflowInfo();
   const fields = { ...(memo?.[SCHEDULE_MEMO] as Fields | undefined), ...document };

@@ -1,4 +1,4 @@
-/** What a job does about time: it takes its date from its schedule, waits for other jobs and files, and has someone watch whether it is late. */
+/** The time-related parts of a job: its scheduled start, the wait for other jobs and files, and the check of its deadline. */
 import { defineSearchAttributeKey } from '@temporalio/common';
 import {
   ApplicationFailure,
@@ -18,16 +18,16 @@ import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import { rootOf } from '../root-of.ts';
 import { fuxiReport } from './fuxi-report.ts';
 
-/** Temporal sets it for workflows that a schedule starts, also for those that it catches up on. */
+/** Temporal sets this search attribute on workflows that a schedule starts, including catch-up runs. */
 const SCHEDULED = defineSearchAttributeKey('TemporalScheduledStartTime', 'DATETIME');
 
-/** When this job was to start. */
+/** The scheduled start of this job, or its actual start if it has no schedule. */
 export function plannedStartMs(): number {
   const { typedSearchAttributes, startTime } = workflowInfo();
   return (typedSearchAttributes.get(SCHEDULED) ?? startTime).getTime();
 }
 
-/** Failures: TimedOut, and those of `checkAfter`. */
+/** Waits for the jobs and files in the job's `after`. Failures: TimedOut, and those of `checkAfter`. */
 export async function waitForOthers(job: Job): Promise<EarlierRun[]> {
   const { timeoutMs } = job.after!;
   const { checkAfter } = proxyActivities<Activities>({
@@ -62,10 +62,10 @@ export function recordOf(document: unknown, more: Pick<JobRecord, 'outcome' | 'a
   return { workflowId, runId, ...identityOf(document, runStart()), reason: '', ...more };
 }
 
-/** Has the team told if the job has not ended when it is due. */
+/** Starts a child workflow that notifies the team if the job has not ended by its deadline. */
 export async function watchDue(job: Job, document: unknown): Promise<void> {
   const { at, timezone } = job.due!;
-  // A job that starts again by itself is late only once.
+  // Use the first run's id, so that a job that restarts itself is reported late only once.
   const { firstExecutionRunId: runId } = workflowInfo();
   await startReport(
     recordOf(document, { outcome: 'late', atMs: dueMsOf(at, timezone, plannedStartMs()), runId }),

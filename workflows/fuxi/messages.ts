@@ -48,7 +48,7 @@ export const taskProgressQuery = defineQuery<TaskProgress>('progress');
 export const taskProgressSignal = defineSignal<[TaskProgressSignal]>(SIGNALS.taskProgress);
 export const shuffleLostSignal = defineSignal<[ShuffleLostSignal]>(SIGNALS.shuffleLost);
 
-/** What a user has changed. */
+/** A user's change to a running task, sent to its TaskMasters. */
 export interface Control {
   paused?: boolean;
   priority?: number;

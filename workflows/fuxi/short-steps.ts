@@ -1,16 +1,16 @@
 /**
- * Steps that usually take some milliseconds run as local activities: in the worker that runs the workflow, and without the server. A small job consists mostly of
- * such steps, so this saves most of its history. If a step takes long or has to be retried, it runs as a normal activity, because that adds no events while it
- * waits.
+ * Steps that usually take a few milliseconds run as local activities, in the workflow's worker and without the server. A small job consists mostly of
+ * such steps, so this saves most of its history. If a step takes long or has to be retried, it runs as a normal activity, which adds no events while
+ * it waits.
  *
- * The result of a short step is kept when its workflow task completes. If a signal or cancellation arrives before that, and the workflow ends in this task,
- * Temporal rejects the task, and the step runs again. So it must be repeatable, and nothing that it did may be taken back.
+ * The result of a short step is recorded when its workflow task completes. If a signal or cancellation arrives before that, and the workflow ends in
+ * this task, Temporal rejects the task, and the step runs again. So a short step must be idempotent, and its effects must never need undoing.
  *
- * Local activities that run side by side can end in any order, but when a history is replayed, they end in the order in which they started. So those of one workflow
- * take turns (`Turns`). Otherwise the containers and results of one task could go to another.
+ * Concurrent local activities can end in any order, but on replay they end in the order in which they started. So those of one workflow are
+ * serialized (`Turns`). Otherwise the containers and results of one task could go to another.
  *
- * While a local activity runs, start no timer that its end would cancel. When a history is replayed, that end can come earlier than it did, and then the timer
- * is never started, although the history has it.
+ * While a local activity runs, start no timer that its completion would cancel. On replay it can complete earlier, and the timer is then never
+ * started, although the history has it.
  */
 import {
   ActivityFailure,
@@ -27,7 +27,7 @@ type Steps = ActivityInterfaceFor<
   Pick<Activities, 'planJob' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange' | 'readSchedule' | 'hasStarted'>
 >;
 
-/** Runs one short step of a workflow after the other. Workflows that an older version started have none. */
+/** Serializes the short steps of one workflow. Workflows that an older version started do not use it. */
 export class Turns {
   #last: Promise<unknown> = Promise.resolve();
 
@@ -42,8 +42,8 @@ export class Turns {
 const local = proxyLocalActivities({ startToCloseTimeout: '3 seconds', retry: { maximumAttempts: 1 } }) as unknown as Steps;
 
 /**
- * `isShort`: false for workflows of an older version, whose histories have normal activities only. `options`: of the normal activity. `onLong`: called when that
- * one starts.
+ * Runs a step as a local activity, and falls back to a normal one with `options`, calling `onLong`. `isShort` is false for workflows of an older
+ * version, whose histories have normal activities only.
  */
 export async function runStep<T>(
   isShort: boolean,

@@ -44,7 +44,10 @@ export interface TaskMasterRunnerInput {
   shard: number;
   /** Number of TaskMasters of this task. @default 1 */
   shards?: number;
-  /** Instance numbers, and parallel arrays with the facts about each instance, which keeps the payload small. `facts`: the file that has them instead. */
+  /**
+   * Instance numbers, with parallel arrays of facts about each instance, which keeps the payload small. If `facts` is set, the arrays are in that
+   * file instead.
+   */
   instances: InstanceFacts & { indexes: number[]; facts?: string };
   firstAttempt: number;
   input: TaskInput;
@@ -84,13 +87,13 @@ export const EXCHANGE = {
 
 /** The job that a task belongs to. */
 export interface TaskOwner {
-  /** For a TaskMaster that is part of the job: what FuxiMaster must know of the job's TaskMasters. The job then gives its containers back. */
+  /** Set for an in-job TaskMaster: returns the names that FuxiMaster needs in an exchange. The job then releases its containers. */
   names?: (() => Pick<Exchange, 'task' | 'siblings' | 'ended'>) | undefined;
-  /** Of the workflow that the TaskMaster is part of. */
+  /** Serializes the short steps of the workflow that the TaskMaster runs in. */
   readonly turns?: Turns | undefined;
-  /** Called after each change. @returns when to call again, if the progress that was not reported now is due later */
+  /** Reports progress after each change. @returns when to call again if the report was deferred, or else Infinity */
   report(master: TaskMaster, ended: boolean): number;
-  /** Has lost outputs of an earlier task made again. Rejects if the job can't be told. */
+  /** Asks the job to reproduce lost outputs of an earlier task. Rejects if the job can't be signalled. */
   shuffleLost(lost: Omit<ShuffleLostSignal, 'reader'>): Promise<void>;
 }
 
@@ -112,7 +115,7 @@ export class TaskMasterRunner {
   /** Grants that arrived before an earlier one. */
   #early: GrantSignal[] = [];
   readonly #shortSteps: boolean;
-  /** Exchanges that run as local activities now. */
+  /** Number of exchanges that are currently running as local activities. */
   #shortExchanges = 0;
   /** Number of finished instances that were already added to the metric. */
   #counted = 0;
@@ -167,7 +170,7 @@ export class TaskMasterRunner {
     this.#event(() => this.master.partial(batch, results, released, Date.now()));
   }
 
-  /** Grants come with replies and as signals, so a later one can overtake an earlier one. They count in the order of their numbers. */
+  /** Applies grants in the order of their numbers. They arrive in replies and as signals, so one can overtake another. */
   granted(grant: GrantSignal): void {
     if (this.#isOutdated(grant.epoch)) return;
     this.#enterEpoch(grant.epoch);
@@ -182,7 +185,7 @@ export class TaskMasterRunner {
     if (next) this.granted(next);
   }
 
-  /** A FuxiMaster that no longer leads, and does not know it yet, can still send something. */
+  /** Fencing: a deposed FuxiMaster that has not noticed yet can still send messages with its old epoch. */
   #isOutdated(epoch: string): boolean {
     return Number(epoch) < Number(this.#epoch) && patched('old-epochs-are-refused');
   }
@@ -231,7 +234,7 @@ export class TaskMasterRunner {
         if (decisions.outcome) break;
         const wakeAtMs = Math.min(reportAtMs, decisions.wakeAtMs ?? Number.POSITIVE_INFINITY);
         const waitMs = wakeAtMs === Number.POSITIVE_INFINITY ? undefined : Math.max(1, wakeAtMs - Date.now());
-        // See short-steps.ts. Such an exchange ends within seconds.
+        // Start no timer during a local exchange (see short-steps.ts), which ends within seconds.
         if (waitMs === undefined || (this.#input.timersWait && this.#shortExchanges > 0)) await condition(() => this.#dirty);
         else
           await condition(() => this.#dirty, waitMs, {
@@ -253,7 +256,7 @@ export class TaskMasterRunner {
       void this.#owner.shuffleLost({ task, instances, generation: this.#generation }).catch((error) => this.#notTold(task, error));
   }
 
-  /** Only the job can have lost inputs made again. Without it, this task would wait for them forever. */
+  /** Fails the task if the job could not be told about lost inputs. Only the job can reproduce them, so the task would wait forever. */
   #notTold(task: string, error: unknown): void {
     ignoreCancellation(error);
     if (!this.#shortSteps || isCancellation(error)) return;
