@@ -1,5 +1,5 @@
-# Installs the frameworks and servers in its arguments that the requirements of an app lack. They get a directory of their own: pip takes no further package beside
-# requirements with hashes, and replaces or leaves out whole directories that are there already, such as `bin`.
+# Installs the frameworks and servers in its arguments that the requirements of an app lack. They get their own directory: pip accepts no extra package beside
+# requirements with hashes, and replaces or skips whole directories that already exist, such as `bin`.
 for name in "$@"; do
   shift
   [ -e ".ace/python/$name" ] || set -- "$@" "$name"

@@ -1,5 +1,5 @@
-"""Prints what pyproject.toml says that the project needs, one package a line. pip can only install these together with the project itself,
-which fails for apps that are no libraries."""
+"""Prints the dependencies in pyproject.toml, one per line. pip can only install these together with the project itself,
+which fails for apps that are not libraries."""
 
 try:
     import tomllib
@@ -8,5 +8,5 @@ except ModuleNotFoundError:  # before Python 3.11
 
 with open('pyproject.toml', 'rb') as file:
     project = tomllib.load(file)
-# Projects of other tools, such as Poetry, say it in their own words. Their build backend knows these.
+# Projects of other tools, such as Poetry, use their own format. Installing `.` lets their build backend read it.
 print('\n'.join(project.get('project', {}).get('dependencies', ['.'])))

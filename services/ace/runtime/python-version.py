@@ -1,5 +1,5 @@
-"""Gives an app the Python that it asks for: `python3 python-version.py VERSION FILE`. A version that this node doesn't have is put into the
-package. If it can't be had, the build goes on with the one that is there, and says so."""
+"""Provides the Python version that an app asks for: `python3 python-version.py VERSION FILE`. A version that this node lacks is downloaded into
+the package. If that fails, the build prints a notice and uses the installed version."""
 
 import os
 import pathlib

@@ -1,9 +1,9 @@
 """Makes the network of an app the same on all nodes. Python loads this module before the app.
 
-Services of the cluster have names such as shop.localhost. RFC 6761 wants every name below `localhost` to be this machine, but the resolvers of
+Services of the cluster have names such as shop.localhost. RFC 6761 wants every name below `localhost` to resolve to loopback, but the resolvers of
 many systems don't know these names.
 
-Many servers listen at localhost only, where the router of another machine can't reach them. At the port that the app has got, they listen at
+Many servers listen on localhost only, where a router on another host can't reach them. On the app's assigned port, they are made to listen on
 all addresses."""
 
 import os
