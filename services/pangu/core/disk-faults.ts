@@ -6,10 +6,10 @@
  *   `none`   an error of the process, or not a fault
  *   `full`   no space: the disk takes no new chunks until there is some
  *   `read`   these bytes cannot be read
- *   `look`   possibly a fault of the disk, so check it
+ *   `check`  possibly a fault of the disk, so check it
  *   `fail`   the disk has failed
  */
-export type DiskFault = 'none' | 'full' | 'read' | 'look' | 'fail';
+export type DiskFault = 'none' | 'full' | 'read' | 'check' | 'fail';
 
 const FULL = ['ENOSPC', 'EDQUOT'];
 /** The disk was remounted read-only after an error, or the device or mount has vanished. */
@@ -23,7 +23,7 @@ export function faultOf({ code = '', syscall = '' }: { code?: string; syscall?: 
   if (FULL.includes(code)) return 'full';
   if (GONE.includes(code)) return 'fail';
   if (DAMAGED.includes(code)) return READING.includes(syscall) ? 'read' : 'fail';
-  return STRANGE.includes(code) ? 'look' : 'none';
+  return STRANGE.includes(code) ? 'check' : 'none';
 }
 
 /** This many failed reads within this time mean that the disk has failed. */

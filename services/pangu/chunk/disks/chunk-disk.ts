@@ -204,7 +204,7 @@ export class ChunkDisk {
     const fault = faultOf(cause as NodeJS.ErrnoException);
     if (fault !== 'none' && fault !== 'full') this.errors++;
     if (fault === 'fail' || (fault === 'read' && this.#readFaults.add(this.#clock.monotonicMs()))) this.fail(messageOf(error));
-    else if (fault === 'read' || fault === 'look') void this.look();
+    else if (fault === 'read' || fault === 'check') void this.look();
     // Until the next measurement, new chunks go to other disks.
     else if (fault === 'full') this.#measured = { ...this.#measured, freeBytes: 0 };
     return error;

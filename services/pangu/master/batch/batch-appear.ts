@@ -40,14 +40,14 @@ function lockHidden(tx: Queryable, asked: readonly CommitAsked[]): Promise<Hidde
   return rows<Hidden>(
     tx,
     sql`
-      with asked as materialized (
-        select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as asked (file text, epoch bigint, chunk text, length bigint)
+      with requested as materialized (
+        select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as requested (file text, epoch bigint, chunk text, length bigint)
         where ${sql.raw(takenForOne('file'))} order by file
       )
-      select i.id, i.target, asked.chunk, asked.length from asked cross join lateral (
+      select i.id, i.target, requested.chunk, requested.length from requested cross join lateral (
         select i.id, i.target from pangu.inodes i
-        where i.id = asked.file and i.type = 'file' and i.kind = 'append' and i.state = 'open' and i.deleted_at is null and i.target is not null
-          and i.epoch = asked.epoch and i.chunk_bytes >= asked.length
+        where i.id = requested.file and i.type = 'file' and i.kind = 'append' and i.state = 'open' and i.deleted_at is null and i.target is not null
+          and i.epoch = requested.epoch and i.chunk_bytes >= requested.length
         limit 1 for update
       ) i`,
   );
@@ -81,11 +81,11 @@ async function makeRoom(tx: Queryable, placed: readonly Placed[]): Promise<void>
         select * from jsonb_to_recordset(${JSON.stringify(old)}::jsonb) as old (id text, parent text, name text)
         where ${sql.raw(takenForOne('id'))} order by id
       ), locked as materialized (
-        select i.place from old cross join lateral (
-          select i.ctid as place from pangu.inodes i where i.id = old.id and i.parent = old.parent and i.name = old.name limit 1 for update
+        select i.row_id from old cross join lateral (
+          select i.ctid as row_id from pangu.inodes i where i.id = old.id and i.parent = old.parent and i.name = old.name limit 1 for update
         ) i
       )
-      update pangu.inodes i set parent = null, deleted_at = now() from locked where i.ctid = locked.place returning i.id`,
+      update pangu.inodes i set parent = null, deleted_at = now() from locked where i.ctid = locked.row_id returning i.id`,
   );
   if (gone.length !== old.length) throw new TransactionConflict('a file to be replaced was moved');
 }
@@ -104,11 +104,11 @@ function appear(tx: Queryable, placed: readonly Placed[]): Promise<Inode[]> {
           and not exists (select 1 from pangu.chunks other where other.file = wanted.file and other.id <> c.id)
         returning wanted.file, wanted.length, wanted.parent, wanted.name
       ), file as materialized (
-        select chunk.*, i.place from chunk cross join lateral (select i.ctid as place from pangu.inodes i where i.id = chunk.file limit 1) i
+        select chunk.*, i.row_id from chunk cross join lateral (select i.ctid as row_id from pangu.inodes i where i.id = chunk.file limit 1) i
       )
       update pangu.inodes i
       set state = 'closed', writer = null, recovery_until = null, size = file.length, modified_at = now(), parent = file.parent, name = file.name, target = null
-      from file where i.ctid = file.place
+      from file where i.ctid = file.row_id
       returning ${INODE_COLUMNS}`,
   );
 }

@@ -39,24 +39,24 @@ async function closeAtPaths(db: Database, asked: CommitAsked[]): Promise<Map<str
   const closed = await rows<Inode>(
     db,
     sql`
-      with asked as materialized (
-        select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as asked (file text, epoch bigint, chunk text, length bigint)
+      with requested as materialized (
+        select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as requested (file text, epoch bigint, chunk text, length bigint)
         where ${sql.raw(takenForOne('file'))} order by file
       ), file as materialized (
-        select i.id, i.place, asked.chunk, asked.length from asked cross join lateral (
-          select i.id, i.ctid as place from pangu.inodes i
-          where i.id = asked.file and i.type = 'file' and i.kind = 'append' and i.state = 'open' and i.deleted_at is null and i.target is null
-            and i.epoch = asked.epoch and i.chunk_bytes >= asked.length
+        select i.id, i.row_id, requested.chunk, requested.length from requested cross join lateral (
+          select i.id, i.ctid as row_id from pangu.inodes i
+          where i.id = requested.file and i.type = 'file' and i.kind = 'append' and i.state = 'open' and i.deleted_at is null and i.target is null
+            and i.epoch = requested.epoch and i.chunk_bytes >= requested.length
           limit 1 for update
         ) i
       ), chunk as (
         update pangu.chunks c set "offset" = 0, length = file.length, state = 'sealed' from file
         where c.id = file.chunk and c.file = file.id and c.state = 'open' and c.length <= file.length
           and not exists (select 1 from pangu.chunks other where other.file = file.id and other.id <> c.id)
-        returning file.place, file.length
+        returning file.row_id, file.length
       )
       update pangu.inodes i set state = 'closed', writer = null, recovery_until = null, size = chunk.length, modified_at = now()
-      from chunk where i.ctid = chunk.place
+      from chunk where i.ctid = chunk.row_id
       returning ${INODE_COLUMNS}`,
   );
   return new Map(closed.map((inode) => [inode.id, inode]));

@@ -34,8 +34,8 @@ export async function findDeviations({ db, chunkServers }: MasterContext, limit:
       with server as (select * from jsonb_to_recordset(${JSON.stringify(servers)}::jsonb) as s (node text, rack text, draining boolean)),
       -- A server that has registered again is not dead, even if pangu.nodes still says so.
       dead as (select id from pangu.nodes where dead_at is not null and id not in (select node from server)),
-      look as (
-        select c.id, c.length, ${HELD_BYTES} as held, i.kind, i.replicas as wanted, i.created_at, case when i.kind = 'random' then greatest(c.length, ${RANDOM_ROOM_BYTES}::bigint) else c.length end as room,
+      counts as (
+        select c.id, c.length, ${HELD_BYTES} as held, i.kind, i.replicas as wanted, i.created_at, case when i.kind = 'random' then greatest(c.length, ${RANDOM_ROOM_BYTES}::bigint) else c.length end as needed_bytes,
           count(*) filter (where r.node is not null and dead.id is null)::int as counted,
           count(server.node)::int as up,
           count(*) filter (where server.node is not null and not server.draining)::int as staying,
@@ -49,21 +49,21 @@ export async function findDeviations({ db, chunkServers }: MasterContext, limit:
         group by c.id, i.id
       ),
       lacking as (
-        select look.*, least(wanted, ${possible}::int) - counted as missing from look
+        select counts.*, least(wanted, ${possible}::int) - counted as missing from counts
         where counted < least(wanted, ${possible}::int) and up > 0 and length > 0
       ),
       first as (select * from lacking order by up, created_at, id limit ${limit}),
       crowded as (
-        select id, length, kind, room from look
+        select id, length, kind, needed_bytes from counts
         where up = staying and up = wanted and length > 0 and racks < least(up, ${racks}::int) order by random() limit ${CROWDED_MAX}
       )
       select
-        (select coalesce(json_agg(json_build_object('chunk', id, 'length', length, 'kind', kind, 'roomBytes', room, 'up', up, 'nodes',
+        (select coalesce(json_agg(json_build_object('chunk', id, 'length', length, 'kind', kind, 'roomBytes', needed_bytes, 'up', up, 'nodes',
           (select json_agg(r.node) from pangu.replicas r where r.chunk = first.id)) order by up, created_at, id), '[]') from first) as lacking,
         (select count(*)::int from lacking) as "lackingChunks",
         (select coalesce(sum(held * missing), 0)::bigint from lacking) as "lackingBytes",
-        (select coalesce(json_agg(id), '[]') from (select id from look where up > wanted and staying >= wanted order by id limit ${limit}) surplus) as over,
-        (select coalesce(json_agg(json_build_object('chunk', id, 'length', length, 'kind', kind, 'roomBytes', room, 'nodes',
+        (select coalesce(json_agg(id), '[]') from (select id from counts where up > wanted and staying >= wanted order by id limit ${limit}) surplus) as over,
+        (select coalesce(json_agg(json_build_object('chunk', id, 'length', length, 'kind', kind, 'roomBytes', needed_bytes, 'nodes',
           (select json_agg(r.node) from pangu.replicas r where r.chunk = crowded.id))), '[]') from crowded) as crowded`,
   );
   return found!;

@@ -26,19 +26,19 @@ export async function insertFiles(db: Database, files: readonly NewFile[], onCon
   const made = await rows<{ id: string }>(
     db,
     sql`
-      with asked as materialized (
-        select * from jsonb_to_recordset(${JSON.stringify(files)}::jsonb) as asked (
+      with requested as materialized (
+        select * from jsonb_to_recordset(${JSON.stringify(files)}::jsonb) as requested (
           id text, parent text, name text, "chunkBytes" int, replicas int, "minReplicas" int, target text, owner text, writer text, chunk text, nodes jsonb
         )
       ), file as (
         insert into pangu.inodes (id, parent, name, type, state, chunk_bytes, replicas, min_replicas, target, owner, writer, epoch)
-        select id, parent, name, 'file', 'open', "chunkBytes", replicas, "minReplicas", target, owner, writer, 1 from asked order by parent, name collate "C"
+        select id, parent, name, 'file', 'open', "chunkBytes", replicas, "minReplicas", target, owner, writer, 1 from requested order by parent, name collate "C"
         ${onConflict} returning id
       ), chunk as (
-        insert into pangu.chunks (id, file, index) select asked.chunk, file.id, 0 from file join asked on asked.id = file.id returning id
+        insert into pangu.chunks (id, file, index) select requested.chunk, file.id, 0 from file join requested on requested.id = file.id returning id
       ), replica as (
         insert into pangu.replicas (chunk, node)
-        select chunk.id, node from chunk join asked on asked.chunk = chunk.id cross join jsonb_array_elements_text(asked.nodes) node
+        select chunk.id, node from chunk join requested on requested.chunk = chunk.id cross join jsonb_array_elements_text(requested.nodes) node
       )
       select id from file`,
   );

@@ -114,12 +114,12 @@ async function insertFile(
 async function insertChunks(tx: Queryable, file: string, chunks: readonly ChunkRow[]): Promise<void> {
   const asked = JSON.stringify(chunks.map((chunk, index) => ({ ...chunk, index })));
   await tx.execute(sql`
-    with asked as materialized (
-      select * from jsonb_to_recordset(${asked}::jsonb) as asked (id text, index int, "offset" bigint, length bigint, nodes jsonb)
+    with requested as materialized (
+      select * from jsonb_to_recordset(${asked}::jsonb) as requested (id text, index int, "offset" bigint, length bigint, nodes jsonb)
     ), chunk as (
       insert into pangu.chunks (id, file, index, "offset", length, state)
-      select id, ${file}, index, "offset", length, 'sealed' from asked order by index returning id
+      select id, ${file}, index, "offset", length, 'sealed' from requested order by index returning id
     )
     insert into pangu.replicas (chunk, node)
-    select chunk.id, node from chunk join asked on asked.id = chunk.id cross join jsonb_array_elements_text(asked.nodes) node`);
+    select chunk.id, node from chunk join requested on requested.id = chunk.id cross join jsonb_array_elements_text(requested.nodes) node`);
 }

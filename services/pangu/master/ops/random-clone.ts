@@ -127,13 +127,13 @@ async function insertClone(tx: Queryable, source: Inode, clone: string, owner: s
     values (${clone}, ${source.name}, 'file', 'random', 'open', ${source.size}, ${source.chunkBytes}, ${source.replicas}, ${source.minReplicas},
       ${owner}, 1, ${KEEP_UNTIL})`);
   await tx.execute(sql`
-    with asked as materialized (
-      select * from jsonb_to_recordset(${JSON.stringify(chunks)}::jsonb) as asked (chunk text, index int, "offset" bigint, stamp bigint, nodes jsonb)
+    with requested as materialized (
+      select * from jsonb_to_recordset(${JSON.stringify(chunks)}::jsonb) as requested (chunk text, index int, "offset" bigint, stamp bigint, nodes jsonb)
     ), chunk as (
       insert into pangu.chunks (id, file, index, "offset", version, stamp)
-      select chunk, ${clone}, index, "offset", ${FIRST_VERSION}, stamp from asked
+      select chunk, ${clone}, index, "offset", ${FIRST_VERSION}, stamp from requested
     )
-    insert into pangu.replicas (chunk, node) select chunk, node from asked cross join jsonb_array_elements_text(nodes) node`);
+    insert into pangu.replicas (chunk, node) select chunk, node from requested cross join jsonb_array_elements_text(nodes) node`);
   return chunks;
 }
 

@@ -60,10 +60,10 @@ async function leftoversAmong({ db }: MasterContext, headers: readonly ChunkHead
   const found = await rows<{ chunk: string }>(
     db,
     sql`
-      select asked.chunk from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as asked (chunk text, file text, "offset" bigint)
-      join pangu.inodes i on i.id = asked.file
+      select requested.chunk from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as requested (chunk text, file text, "offset" bigint)
+      join pangu.inodes i on i.id = requested.file
       where i.deleted_at is not null or i.state = 'open' or exists (
-        select from pangu.chunks c where c.file = i.id and c."offset" <= asked."offset" and c."offset" + c.length > asked."offset"
+        select from pangu.chunks c where c.file = i.id and c."offset" <= requested."offset" and c."offset" + c.length > requested."offset"
           and exists (select from pangu.replicas r where r.chunk = c.id)
       )`,
   );

@@ -50,6 +50,6 @@ export function placeOf(context: MasterContext, { chunk, index, version, stamp, 
 export async function recordStamps(db: Queryable, file: string, stamps: readonly { chunk: string; stamp: number }[]): Promise<void> {
   if (stamps.length === 0) return;
   await db.execute(sql`
-    update pangu.chunks c set stamp = told.stamp from jsonb_to_recordset(${JSON.stringify(stamps)}::jsonb) as told (chunk text, stamp bigint)
-    where c.id = told.chunk and c.file = ${file} and c.stamp < told.stamp`);
+    update pangu.chunks c set stamp = reported.stamp from jsonb_to_recordset(${JSON.stringify(stamps)}::jsonb) as reported (chunk text, stamp bigint)
+    where c.id = reported.chunk and c.file = ${file} and c.stamp < reported.stamp`);
 }

@@ -30,7 +30,7 @@ export async function settleRestored(db: Database, chunks: AsyncIterable<StoredC
   }
   await inTransaction(db, async (tx) => {
     // Acknowledged bytes count, even if they exceed a quota.
-    await tx.execute(sql`select said from ${ACKNOWLEDGED}`);
+    await tx.execute(sql`select flag from ${ACKNOWLEDGED}`);
     await removeUnfinished(tx);
     await tx.execute(
       sql`update pangu.chunks c set state = 'sealed' from pangu.inodes i where i.id = c.file and i.kind <> 'random' and c.state = 'open'`,
@@ -56,7 +56,7 @@ async function recordEnds(tx: Queryable, chunks: readonly StoredChunk[]): Promis
   const ends = sql`jsonb_to_recordset(${JSON.stringify(chunks)}::jsonb) as s (chunk text, kind text, length bigint)`;
   await tx.execute(sql`
     update pangu.chunks c set length = s.length from ${ends} where c.id = s.chunk and s.kind = 'log' and c.state = 'open' and s.length > c.length`);
-  await tx.execute(sql`select said from ${ACKNOWLEDGED}`);
+  await tx.execute(sql`select flag from ${ACKNOWLEDGED}`);
   await tx.execute(sql`
     update pangu.inodes i set size = greatest(i.size, ends."end")
     from (

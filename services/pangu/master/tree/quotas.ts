@@ -69,7 +69,7 @@ export async function lockMove(tx: Queryable, from: string | null, to: string | 
 }
 
 /** Join this in a statement that records bytes already acknowledged: the rest of the transaction counts them, but enforces no limit. */
-export const ACKNOWLEDGED = sql.raw(`(select set_config('pangu.acknowledged', 'on', true) as said) acknowledged`);
+export const ACKNOWLEDGED = sql.raw(`(select set_config('pangu.acknowledged', 'on', true) as flag) acknowledged`);
 
 /** Takes the exclusive quota lock, which blocks usage updates of other transactions. Call it with the tree lock. */
 export async function lockQuotas(tx: Queryable): Promise<void> {
