@@ -12,10 +12,7 @@ const PLAN_BYTES_MAX = 4 * 1024 ** 3;
 
 interface BalanceRequest extends Omit<StepRequest, 'bytesPerSecond'> {
   bytesPerSecond?: number;
-  /**
-   * Source nodes: those above their target when the balance was planned. Only these give replicas away. @default the nodes that are above their
-   * target now
-   */
+  /** Nodes that were above their target when the balance was planned; only these give replicas away. @default those above it now */
   givers?: string[];
 }
 

@@ -50,7 +50,7 @@ export function createRepairStep({ panguMaster }: PanguServices) {
       const [{ lacking }, { servers }] = await Promise.all([panguMaster.lacking({ limit: LOOK }), panguMaster.servers({})]);
       const nodes = servers.filter(({ up }) => up).map(({ node: id, rack, freeBytes, draining }) => ({ id, rack, freeBytes, draining }));
       const { fitting: left, short } = splitByRoom(lacking, nodes);
-      if (short.length > 0) waiting.set('no chunk server has room', short.length);
+      if (short.length > 0) waiting.set('no chunk server has enough space', short.length);
       const atOnce = Math.floor((nodes.length * settings.copiesPerNode) / 2);
       const busy = new Map<string, number>();
       const work = ({ source, to }: PickedCopy, change: 1 | -1): void => {

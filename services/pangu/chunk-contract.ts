@@ -50,10 +50,7 @@ export const CHUNK_SERVICE = 'pangu-chunk';
 /** CRC32C of each piece of an attachment. Pieces end where blocks of the chunk end. */
 const crcsSchema = z.array(crcSchema).max(READ_BYTES_MAX / BLOCK_BYTES + 1);
 
-/**
- * Records where a log writer's last executed call put its records in this chunk. A writer that got no reply uses it to learn whether the call was
- * applied.
- */
+/** The offset of the records of a log writer's last executed call in this chunk. It tells a writer that got no reply whether the call ran. */
 export const logMarkSchema = z.object({
   writer: idSchema,
   /** The writer's own call counter. */
@@ -82,10 +79,7 @@ const endFields = {
   settledLength: z.int().optional(),
 };
 
-/**
- * Access rule for data calls. A chunk server does not know which file a chunk belongs to, so callers need a ticket (chunk/permission.ts). `PEER`
- * admits only masters and other chunk servers.
- */
+/** A chunk server does not know a chunk's file, so callers need a ticket (chunk/permission.ts). `PEER`: only masters and chunk servers. */
 const WITH_TICKET = 'identified';
 const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
 
@@ -192,7 +186,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
     /** Returns the path of a sealed chunk's file. A reader on the same node opens the file directly if the operating system permits it. */
     localPath: idempotentMethod({
       request: z.object({ node: nodeSchema, chunk: idSchema, ticket: ticketSchema }),
-      /** `place`, the location of the data, is absent while the chunk is being written. */
+      /** The location (`place`) is absent while the chunk is being written. */
       response: z.object({ place: z.object({ path: z.string(), dataOffset: z.int() }).optional() }),
       access: WITH_TICKET,
     }),

@@ -52,7 +52,7 @@ export const PANGU_HEALING_METRICS = {
   replicasMade: counter('feitian_pangu_replicas_made_total', 'Missing replicas that were created'),
   repairedBytes: counter('feitian_pangu_repaired_bytes_total', 'Bytes copied to create missing replicas'),
   replicasTrimmed: counter('feitian_pangu_replicas_trimmed_total', 'Surplus replicas that were removed'),
-  orphansRemoved: counter('feitian_pangu_orphans_removed_total', 'Chunk files in no row of the database that were moved to quarantine'),
+  orphansRemoved: counter('feitian_pangu_orphans_removed_total', 'Chunk files unknown to the database that were moved to quarantine'),
   storageMisfits: gauge(
     'feitian_pangu_storage_misfits',
     'Parts of the storage that do not match the database; part is nuwa or disks (number of nodes with such a disk)',
@@ -60,7 +60,7 @@ export const PANGU_HEALING_METRICS = {
   ),
   unknownChunks: gauge(
     'feitian_pangu_unknown_chunks',
-    'Chunk files on a node that are in no row of the database; they are kept, because they are too many to be leftovers',
+    'Chunk files on a node that are unknown to the database; they are kept, because they are too many to be leftovers',
     'node',
   ),
   replicasLost: counter('feitian_pangu_replicas_lost_total', 'Replicas whose files were missing on their disks'),

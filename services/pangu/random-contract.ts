@@ -148,10 +148,7 @@ export const randomMethods = {
     request: z.object({ ...heldSchema, length: bytesSchema }),
     access: OF_FILE,
   }),
-  /**
-   * Deletes chunks of the file, so that their ranges read as zeros. They are named by id, so a delayed call cannot hit newer chunks at the same
-   * index.
-   */
+  /** Deletes chunks, so that their ranges read as zeros. They are named by id, so a delayed call cannot hit newer chunks at the same index. */
   randomDiscard: idempotentMethod({
     request: z.object({ ...heldSchema, chunks: z.array(idSchema).max(RANDOM_INDEXES_MAX) }),
     access: OF_FILE,

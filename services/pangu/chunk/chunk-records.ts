@@ -12,10 +12,7 @@ import type { ChunkOrigin } from '../core/chunk-origin.ts';
 import { crc } from '../crc.ts';
 import type { DiskCalls } from './disk.ts';
 
-/**
- * The header records (length and sealed flag) of a chunk file. They alternate between two slots, so the last record on disk stays valid while the
- * next one is written (core/chunk-format.ts).
- */
+/** The header records of a chunk file. They alternate between two slots, so one stays valid while the next is written (core/chunk-format.ts). */
 export class ChunkRecords {
   readonly #disk: DiskCalls;
   readonly #fd: number;
@@ -26,7 +23,7 @@ export class ChunkRecords {
   #headerWritten = false;
   /** Written with the header; setting it later has no effect. */
   origin: ChunkOrigin | undefined;
-  /** The newest valid record, the highest sequence number used, and the sequence number of the newest record that is known to be on disk. */
+  /** The newest valid record, the highest sequence number used, and that of the newest record known to be on disk. */
   #newest: ChunkRecord | undefined;
   #sequence = 0;
   #protectedSequence = 0;

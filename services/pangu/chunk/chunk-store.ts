@@ -38,7 +38,7 @@ export class ChunkStore {
   readonly disks: DiskSet;
   /** The open chunks, in order of last use. */
   readonly #entries = new Map<string, Entry>();
-  /** Evicted chunks that are still being closed. The next user waits, and opens the chunk again. */
+  /** Evicted chunks that are still being closed. The next user waits, then reopens the chunk. */
   readonly #closing = new Map<string, Promise<void>>();
   /** Recently deleted chunks, in order of deletion. A delayed append must not create them again. */
   readonly #deleted = new Set<string>();
@@ -59,10 +59,7 @@ export class ChunkStore {
     return this.#with(chunk, () => this.#find(chunk), work);
   }
 
-  /**
-   * Works like `use`, but first reopens the file by name and checks its header, as a restart would. For callers that must be sure that the replica is
-   * on disk.
-   */
+  /** Works like `use`, but first reopens the file by name and checks its header, for callers that must be sure that the replica is on disk. */
   useAnew<T>(chunk: string, work: (file: ChunkFile) => Promise<T>): Promise<T> {
     return this.use(chunk, async (file) => {
       const entry = this.#entries.get(chunk);

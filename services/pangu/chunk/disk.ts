@@ -1,10 +1,7 @@
 import * as fs from 'node:fs';
 import { ChunkError } from '../chunk-contract.ts';
 
-/**
- * File operations for chunk files, on raw descriptors: half the cost of Node's FileHandle at these sizes. I/O errors become `NoSpace` or
- * `DiskFailed`.
- */
+/** File operations on raw descriptors: half the cost of Node's FileHandle at these sizes. I/O errors become `NoSpace` or `DiskFailed`. */
 export function diskError(error: unknown, doing: string): ChunkError {
   const { code, message } = error as NodeJS.ErrnoException;
   const noSpace = code === 'ENOSPC' || code === 'EDQUOT';

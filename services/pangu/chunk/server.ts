@@ -151,10 +151,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
   });
 }
 
-/**
- * Wraps an operation as an RPC handler that checks the node and the ticket. `needs`: the permission that the ticket must grant; absent for methods
- * that only peers call.
- */
+/** Wraps an operation as an RPC handler that checks the node and the ticket. `needs`: what the ticket must permit; absent for peer methods. */
 const handlerFor =
   (context: ChunkServerContext) =>
   <Request extends { node: string; chunk?: string; ticket?: string }, Reply>(

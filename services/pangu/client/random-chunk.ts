@@ -262,7 +262,7 @@ export class RandomChunkWriter {
           );
           return;
         } catch (failure) {
-          // A server that answered a moment ago failed before it got the new version. It has everything that was acknowledged, so wait for it.
+          // A server that had just answered failed before it got the new version. It has everything that was acknowledged, so wait for it.
           if (!hasCode(failure, 'EIO') || context.clock.monotonicMs() >= giveUpAtMs) throw failure;
           await context.clock.sleep(PAUSE_MS);
           now = await this.#owner.allocate(this.#index);

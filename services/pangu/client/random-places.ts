@@ -3,7 +3,7 @@ import { RANDOM_INDEXES_MAX, RANDOM_PLACE_MS, type RandomPlace } from '../random
 
 export interface Located {
   place: RandomPlace;
-  /** Until this time, the replicas in `place` have every acknowledged write. */
+  /** Until this time, the replicas in `location` have every acknowledged write. */
   untilMs: number;
 }
 
@@ -76,7 +76,7 @@ export class RandomPlaces {
     const keepOnly = (found: Map<number, RandomPlace>): void => {
       for (const index of indexes) if (!found.has(index) && this.#lookups.get(index) === lookup) this.#lookups.delete(index);
     };
-    // This runs before any caller sees the answer. Callers get a failure from `places`.
+    // This runs before any caller sees the answer. Callers get a failure from `locations`.
     places.then(keepOnly, () => keepOnly(new Map()));
   }
 }

@@ -6,10 +6,7 @@ import type { ClientContext } from './context.ts';
 /** A server that takes longer is ignored, and the length is determined from the others. */
 const STATE_TIMEOUT_MS = 2_000;
 
-/**
- * `changed`: the master has newer data on the file than `chunk`. `unsure`: a log's primary did not report the acknowledged length, so a master must
- * determine it.
- */
+/** `changed`: the master has newer data on the file than `chunk`. `unsure`: a log's primary gave no length, so a master must determine it. */
 export interface VisibleLength {
   length: number;
   changed: boolean;

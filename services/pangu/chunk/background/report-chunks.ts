@@ -20,7 +20,7 @@ export interface ReportChunksOptions {
   firstMs?: number;
   /** Pause between pages, except right after a disk failure. @default 1_000 */
   pauseMs?: number;
-  /** Grace period after startup in which a missing disk may still be mounted. Its chunks are not reported as lost before it ends. @default 600_000 */
+  /** Grace period after startup in which a missing disk may still be mounted; its chunks are not reported as lost yet. @default 600_000 */
   missingGraceMs?: number;
 }
 

@@ -9,7 +9,7 @@ import type { RandomStore } from '../random/random-store.ts';
 /** Interval between measurements. Placement only needs approximate numbers, and each report wakes every master. */
 const REPORT_MS = 3_000;
 const CHANGE_MIN = 0.01;
-/** Smallest change of disk queue length that is reported. Queue length only shifts the probabilities of placement, so only large differences matter. */
+/** Smallest reported change of a disk's queue length. It only shifts the probabilities of placement, so only large differences matter. */
 const BUSY_CHANGE_MIN = 4;
 
 type Stores = { store: ChunkStore; random: Pick<RandomStore, 'freeBytes'> };
@@ -49,10 +49,7 @@ export function startSpaceReports(
   return loop;
 }
 
-/**
- * Whether free space has changed enough to report: by 1% of the disk, or by a quarter of the free space. The second rule is for a nearly full disk,
- * where less than 1% decides whether a chunk fits.
- */
+/** Whether free space changed by 1% of the disk, or by a quarter of itself: on a nearly full disk, less than 1% decides whether a chunk fits. */
 function isFar(now: number, told: number, total: number): boolean {
   return Math.abs(now - told) >= total * CHANGE_MIN || now < told * 0.75 || now > told * 1.25;
 }

@@ -252,10 +252,7 @@ export class ChunkDisk {
     if (problem !== undefined) this.fail(problem);
   }
 
-  /**
-   * Decides whether a timed-out check is this disk's fault. All file operations of the process share a few threads, so if the root file system does
-   * not answer either, it may not be.
-   */
+  /** Whether a timed-out check is this disk's fault. File operations share a few threads, so it may not be if `/` does not answer either. */
   async #whyLate(): Promise<string | undefined> {
     const elsewhere = stat('/').then(() => `it has not answered for ${LOOK_MS_MAX / 1000} s, while other disks do`);
     const nobody = this.#clock.sleep(OTHERS_MS_MAX, undefined, { ref: false }).then(() => undefined);

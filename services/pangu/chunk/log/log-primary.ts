@@ -40,10 +40,7 @@ export class LogPrimary {
   #ended: ChunkError | undefined;
   #reportTimer: NodeJS.Timeout | undefined;
 
-  /**
-   * `confirm`: asks a master whether the log may continue in this chunk, and reports its length. `lengthMax`: the length allowed by a quota, if less
-   * than the capacity.
-   */
+  /** `confirm`: asks a master whether the log may continue in this chunk, and reports its length. `lengthMax`: the limit set by a quota. */
   constructor(
     chunk: LogChunk,
     others: { node: string; server: ServiceClient<ChunkServerContract> }[],

@@ -5,10 +5,7 @@ import { ChunkError } from '../../chunk-contract.ts';
 import type { ChunkFile } from '../chunk-file.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/**
- * Fraction of the remaining timeout that is passed down the chain. Each server thus times out before its predecessor, so the direct neighbour of an
- * unresponsive server reports it.
- */
+/** Fraction of the remaining timeout that is passed down the chain, so that the direct neighbour of a hanging server times out first and reports it. */
 const REMAINING_SHARE = 0.8;
 
 /** Chain replication: writes the bytes locally and forwards them to the next server at the same time. */

@@ -3,7 +3,7 @@ import type { CallContext } from '../../../kuafu/contract.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** The size of Node's thread pool for file operations. Other reads and writes queue behind at most this many checks. */
+/** The size of Node's thread pool for file operations. Other I/O queues behind at most this many checks. */
 const AT_ONCE = 4;
 
 interface Problem {

@@ -7,10 +7,7 @@ import type { ChunkServerContext, Request } from '../context.ts';
 
 const READ_TIMEOUT_MS = 10_000;
 
-/**
- * Replaces each damaged block of this replica with a valid copy from another replica. This helps when no replica is completely valid, because each
- * may still have blocks that the others lack.
- */
+/** Replaces each damaged block with a valid copy from another replica. Even if all replicas are damaged, each may have blocks that others lack. */
 export async function mend(context: ChunkServerContext, request: Request<'mend'>): Promise<{ mendedBlocks: number }> {
   return context.store.useAnew(request.chunk, async (file) => {
     let mendedBlocks = 0;

@@ -191,10 +191,7 @@ export class SharedFiles {
     );
   }
 
-  /**
-   * Reuses the shared file when this chunk is its last user. Writes the chunk's state into both regions, one after the other, so that after a crash
-   * the stub finds its table in one of them.
-   */
+  /** Reuses the shared file for its last user. Writes the state to both regions in turn, so that after a crash the stub finds its table in one. */
   async #takeOver(stored: StoredChunk, path: string): Promise<void> {
     const shared = this.linkPath(stored.state.chunk);
     await this.#sharedSync.sync(); // the links of other chunks must not come back after a power failure

@@ -10,7 +10,7 @@ import type { MasterContext } from '../context.ts';
  * looked up for each such call, because directories can be moved, which changes the permissions of their files.
  *
  * A removed file has no path to check. Its random id is only known to clients that opened it while they had permission. They can continue to read
- * it, but nobody can write to it.
+ * it, but it cannot be written.
  */
 export type Named = { file: string } | { chunk: string };
 

@@ -167,7 +167,7 @@ async function noteUnknown(
   await tx.execute(sql`
     insert into pangu.garbage (chunk, node, spare)
     select jsonb_array_elements_text(${JSON.stringify(spares)}::jsonb), ${node}, true on conflict do nothing`);
-  const cause = (known: boolean): string => (known ? 'this replica of its chunk is in no row' : 'its chunk is in no row');
+  const cause = (known: boolean): string => (known ? 'the database does not list this replica' : 'the database does not know its chunk');
   await noteInLedger(
     tx,
     found.map(({ chunk, known }) => ({ kind: 'fileOrphaned', chunk, node, cause: cause(known) })),

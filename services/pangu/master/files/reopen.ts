@@ -47,7 +47,7 @@ export async function reopen<T>(
   }
 }
 
-/** Takes the lease; returns undefined while another writer has it. A call that is repeated after a lost reply succeeds again. Errors: ENOENT, ESTALE. */
+/** Takes the lease; undefined while another writer has it. A retry after a lost reply succeeds again. Errors: ENOENT, ESTALE. */
 function take<T>(
   { db }: MasterContext,
   { id }: Inode,

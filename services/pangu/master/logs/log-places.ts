@@ -98,7 +98,7 @@ export function placeLogChunk(context: MasterContext, file: Inode, exclude: read
   }
 }
 
-/** `next`: continue the log in a new chunk with space for this many bytes. Without it, or if a quota is full, the log is closed until the next write. */
+/** `next`: continue in a new chunk with space for this many bytes. Without it, or if a quota is full, the log is closed until the next write. */
 interface EndWish {
   readonly file: string;
   readonly chunk: string;

@@ -170,7 +170,7 @@ async function makeEqual(
     const replica = { chunk: row.chunk, node: state.node, bytes: pulled.copiedBytes };
     context.log.warn({ ...replica, stamp: state.stamp, stampMin: row.stamp }, 'random.replica.stale');
     await noteInLedger(context.db, [
-      { ...replica, kind: 'replicaBad', cause: 'it lacked confirmed writes; its disk may have been put back to a snapshot' },
+      { ...replica, kind: 'replicaBad', cause: 'it lacked confirmed writes; its disk may have been rolled back to a snapshot' },
       { ...replica, kind: 'replicaMade', cause: `updated from ${pulled.source}` },
     ]);
   }
