@@ -61,10 +61,7 @@ export function createPlanRelease(services: AceServices) {
 const OUTPUT_BYTES_MAX = 1 << 20;
 const UNPACK_AND_RUN = `cd "$(mktemp -d)" && trap 'rm -rf "$PWD"' EXIT && tar -xzf - && "$@" < /dev/null`;
 
-/**
- * Runs the release command beside an instance. Its output may contain secrets, so it goes to a file in Pangu instead of Temporal. Failure:
- * ReleaseFailed.
- */
+/** Runs the release command beside an instance. Its output may contain secrets, so it goes to Pangu, not Temporal. Failure: ReleaseFailed. */
 export function createReleaseBeside(services: AceServices) {
   return async function releaseBeside({ push, digest, node, instance }: Released & { instance: string; node: string }): Promise<void> {
     const { app: application, cluster, version } = push;

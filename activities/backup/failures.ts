@@ -14,10 +14,7 @@ export function explainBackup(error: unknown): unknown {
   return ApplicationFailure.create({ nonRetryable: true, type: isFinal ? error.code : MENDABLE, message, cause: error as Error });
 }
 
-/**
- * Like `explainBackup`, for the first step. Nothing is saved yet, so a destination that looks wrong fails the backup for good and the user can choose
- * another.
- */
+/** Like `explainBackup`, for the first step: nothing is saved yet, so a destination that looks wrong fails the backup without retries. */
 export function explainBegin(error: unknown): unknown {
   const isWrong = error instanceof BackupError && error.code === 'PlaceFailed' && isWrongPlace(error);
   return explainBackup(isWrong ? new BackupError('BadStore', error.reason, { cause: error }) : error);

@@ -13,10 +13,7 @@ export function createDrainNode(services: PanguServices) {
   };
 }
 
-/**
- * One step of rebalancing the cluster; counts the replicas that arrived on `node`. Used only by expansions whose histories predate the child workflow
- * for rebalancing.
- */
+/** One rebalancing step; counts the replicas that arrived on `node`. Only for expansions that predate the rebalancing child workflow. */
 export function createBalanceNode(services: PanguServices) {
   const balanceStep = createBalanceStep(services);
   return async function balanceNode({ node, stepMs }: { node: string; stepMs: number }): Promise<MoveStep> {

@@ -10,7 +10,7 @@ interface StepRequest {
   objectsPerSecond?: number;
 }
 
-/** Runs one step of a bucket-wide task in an OSS process. Failures: NoSuchBucket, WorkFailed. */
+/** Runs one step of long-running work (lifecycle, compaction, emptying, import) in an OSS process. Failures: NoSuchBucket, WorkFailed. */
 export function createOssStep({ ossWork }: OssServices) {
   return function ossStep(request: StepRequest): Promise<OssStep> {
     return stepInPieces(request, (piece, options) => ossWork.step(piece, options), ['NoSuchBucket', 'WorkFailed']);

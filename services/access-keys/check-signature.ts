@@ -32,10 +32,7 @@ export interface Signer {
   readonly signing: ChunkSigning;
 }
 
-/**
- * Verifies a request's AWS Signature Version 4, from a header or the URL, and returns the signer. Undefined for an unsigned request. Errors:
- * SignatureError.
- */
+/** Verifies a request's AWS Signature Version 4 (header or URL). Returns the signer; undefined if unsigned. Errors: SignatureError. */
 export async function checkSignature(request: ReceivedRequest, options: SignatureOptions): Promise<Signer | undefined> {
   const signature = signatureOf(request, options);
   if (!signature) return undefined;

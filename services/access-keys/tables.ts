@@ -3,10 +3,7 @@ import type { Capability } from '../zhongkui/contract.ts';
 
 const time = (name: string) => timestamp(name, { withTimezone: true });
 
-/**
- * The access keys of all services, in the `oss` schema for historical reasons. Secrets are not stored: they are derived from the cluster key and the
- * id.
- */
+/** The access keys of all services, in the `oss` schema for historical reasons. Secrets are derived from the cluster key and id, not stored. */
 export const accessKeys = pgSchema('oss').table('access_keys', {
   id: text('id').primaryKey(),
   name: text('name').notNull(),

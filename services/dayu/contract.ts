@@ -122,10 +122,7 @@ export const roleSchema = z.strictObject({
   ports: z
     .record(z.string().regex(/^[a-z][a-z0-9_]{0,31}$/, 'must be 1 to 32 lower-case letters, digits and "_"'), z.int().min(0).max(65_535))
     .default({}),
-  /**
-   * How many instances the cluster runs, on nodes that Fuxi chooses. Set it for all roles of an application or for none. Default: one on each target
-   * node.
-   */
+  /** Number of instances in the cluster, on nodes that Fuxi chooses. Set it for all roles or none. Default: one on each target node. */
   instances: z.int().min(1).max(INSTANCES_MAX).optional(),
   /** Resources reserved for each instance, and so unavailable to jobs. */
   resources: z
@@ -253,7 +250,7 @@ export const applicationSchema = z.object({
   /** Newest first. */
   releases: z.array(releaseSchema),
   configuration: configurationSchema,
-  /** What should run, even if no node runs it now. Absent before its first instances were healthy, and after a removal. */
+  /** The desired release, even if no node runs it now. Absent before the first instances were healthy, and after a removal. */
   desired: desiredSchema.optional(),
   /** The cluster was restored from a backup and the application has not been started since. Nothing starts it automatically. */
   held: z.boolean().optional(),
@@ -317,7 +314,7 @@ export const rolloutSchema = z.strictObject({
   configuration: z.int().min(0).optional(),
   /** Whether to also restart the instances on nodes that already run this version. */
   restart: z.boolean().default(false),
-  /** Stops all instances but keeps the placements; the next rollout starts them again. `version` must be the running version. */
+  /** Stops all instances but keeps the placements; the next rollout starts them again. `version` is the running version. */
   stop: z.literal(true).optional(),
   /** Number of nodes in the first wave; 0 for no canary. */
   canary: z.int().min(0).default(1),
@@ -461,10 +458,7 @@ export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
       response: configurationSchema,
       access: { operation: 'write', on: ofApplication },
     }),
-    /**
-     * Returns the configuration version to use for a rollback to `version`, and a readable list of what else changes. Errors: UnknownApplication,
-     * UnknownVersion.
-     */
+    /** The configuration version for a rollback to `version`, and a readable list of other changes. Errors: UnknownApplication, UnknownVersion. */
     prepareRollback: method({
       request: z.object({ application: applicationName, version: versionName, user: z.string() }),
       response: z.object({ configuration: z.int(), changes: z.array(z.string()) }),

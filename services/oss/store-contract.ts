@@ -54,7 +54,7 @@ export interface Checksum {
   readonly type: 'FULL_OBJECT' | 'COMPOSITE';
 }
 
-/** What is stored beside the bytes of an object. */
+/** The metadata that is stored with an object. */
 export interface ObjectDetails {
   /** HTTP headers that are returned unchanged, with lowercase names: `content-type`, `cache-control` and so on. */
   readonly headers?: Readonly<Record<string, string>>;

@@ -11,7 +11,7 @@ import { CONNECT_MS_MAX } from './pools.ts';
 export interface Upgrade {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
-  /** What the client has already sent in the new protocol. */
+  /** Bytes that the client has already sent in the new protocol. */
   readonly head: Buffer;
 }
 

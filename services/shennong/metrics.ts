@@ -1,10 +1,7 @@
 import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
-/**
- * Metrics of a host, reported by its Tubo. The scrape target has the node as a label. All nodes of a local cluster share one host and report the same
- * values.
- */
+/** Host metrics, reported by each node's Tubo; the scrape target has the node label. Nodes of a local cluster report the same values. */
 export const NODE_METRICS = {
   cpuSeconds: counter('feitian_node_cpu_seconds_total', 'CPU time of all cores, by mode: user, nice, sys, idle, irq', 'mode'),
   cpus: gauge('feitian_node_cpus', 'Number of CPU cores'),

@@ -9,7 +9,7 @@ export interface Signature extends Credential {
   readonly signature: string;
 }
 
-/** What a server expects of a signature. */
+/** A server's expectations of a signature's scope and time. */
 export interface Expected {
   /** AWS name of the service whose protocol the server speaks, such as `s3` or `dynamodb`. */
   readonly service: string;

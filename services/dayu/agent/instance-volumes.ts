@@ -54,10 +54,7 @@ export class InstanceVolumes {
     this.#directories = new VolumeDirectories(options.root);
   }
 
-  /**
-   * Acquires and prepares a volume set, unless one is held already. @returns the set's number. Errors: StorageFailed; those of Nuwa; the signal's
-   * reason.
-   */
+  /** Acquires and prepares a volume set, unless one is held. @returns its number. Errors: StorageFailed; Nuwa's; the signal's reason. */
   async open(signal: AbortSignal): Promise<number> {
     if (this.#held && !this.#held.lost.aborted) return this.#held.number;
     await this.#stopCopying();
@@ -141,7 +138,7 @@ export class InstanceVolumes {
     }
   }
 
-  /** Removes or sets aside local directories whose set has since been used on another node. */
+  /** Deletes or sets aside local directories whose set has since been used on another node, or was removed. */
   async #leaveOutdated(signal: AbortSignal): Promise<void> {
     const { nuwa, application, role, node, onWait, log } = this.#options;
     let movedTo: string | undefined;

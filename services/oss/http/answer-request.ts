@@ -26,10 +26,7 @@ export interface RequestContext {
   readonly tables?: Tables;
 }
 
-/**
- * Routes, authenticates, authorizes and runs one S3 request. `onCall` gets the action as soon as it is known. Rejects with an S3Error for every
- * client error.
- */
+/** Authenticates, authorizes and runs one S3 request. `onCall` gets the action once it is known. Client errors reject with an S3Error. */
 export async function answerRequest(
   context: RequestContext,
   message: IncomingMessage,

@@ -13,7 +13,7 @@ export interface ServeOptions extends EndpointOptions, RequestContext {
   measure?: ReturnType<typeof measureRequests>;
 }
 
-/** As in S3. */
+/** Header size limit, as in S3. */
 const HEADER_BYTES_MAX = 8 * 1024;
 
 /** Serves the S3 protocol. `endpoint` is the address for clients. */

@@ -6,7 +6,7 @@ import type { Bucket } from '../store-contract.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readText } from './read-document.ts';
 
-/** As in S3. */
+/** Policy size limit, as in S3. */
 const POLICY_BYTES_MAX = 20 * 1024;
 
 export const putBucketPolicy: Operation<BucketCall> = async ({ request, store, bucket, hasKey }) => {
