@@ -140,9 +140,6 @@ export interface NodeActivities {
   rejectedDatabaseParameters: ReturnType<typeof createRejectedDatabaseParameters>;
   /** Detects which kinds of ECS guests this node can run. */
   probeMachineNode(): Promise<NodeAbilities>;
-  /**
-   * Deletes logs that have not been written to for `olderThanMs`.
-   * @returns the number of bytes deleted
-   */
+  /** Deletes logs that have not been written to for `olderThanMs`. @returns the number of bytes deleted */
   cleanLogs(request: { olderThanMs: number }): Promise<number>;
 }

@@ -1,7 +1,4 @@
-/**
- * Authenticates and authorizes the signer of a workflow's input document. This is needed because Temporal lets any client start workflows, and knows
- * nothing about Feitian's permissions.
- */
+/** Authenticates and authorizes the signer of a workflow's input, because Temporal lets any client start workflows without Feitian's checks. */
 import { hasCode, messageOf } from '../services/base/errors.ts';
 import type { SubmitterStatement } from '../services/fuxi/core/submission.ts';
 import type { Caller, Challenge, Guard } from '../services/kuafu/guard-contract.ts';

@@ -38,10 +38,7 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
   }
 }
 
-/**
- * Moves the finished tasks of the run `from` to the run `runId`. Returns undefined if none were kept, or if the task definitions differ (`digest`).
- * Idempotent.
- */
+/** Moves the finished tasks of the run `from` to the run `runId`. Idempotent. Undefined if none were kept, or if their `digest` differs. */
 export async function takeOverFinished(
   pangu: PanguClient,
   { runId, from, digest }: { runId: string; from: string; digest: string },

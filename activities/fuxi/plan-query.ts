@@ -33,10 +33,7 @@ export async function planQuery(services: Pick<FuxiServices, 'sql'>, task: Task,
 
 const PARTS = 'each instance answers for its own part of the input';
 
-/**
- * Determines the columns and read options of the input files.
- * @returns undefined unless the task runs SQL on CSV, JSON or Parquet
- */
+/** Determines the columns and read options of the input files. Undefined unless the task runs SQL on CSV, JSON or Parquet. */
 export async function readTable(
   { sql }: Pick<FuxiServices, 'sql'>,
   { program }: Task,

@@ -5,10 +5,7 @@ import { groupsAbove } from '../../services/shennong/core/job-message.ts';
 
 export interface ScheduleServices {
   schedules: {
-    /**
-     * Returns undefined if there is no such schedule.
-     * @param timezone the job's time zone, if it has one
-     */
+    /** Returns undefined if there is no such schedule. `timezone` is the job's time zone, if it has one. */
     fieldsOf(scheduleId: string, timezone: string | undefined): Promise<ScheduleFields | undefined>;
     hasStarted(workflowId: string): Promise<boolean>;
   };

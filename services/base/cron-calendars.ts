@@ -85,10 +85,7 @@ export function periodCalendars(cron: Cron, year: number): CronCalendars & { int
 const runsInOrBefore = (cron: Cron, change: ClockChange): boolean =>
   timesWithin(cron, { ...change, fromMs: change.fromMs - HOUR_MS }).length > 0;
 
-/**
- * Expresses an hourly schedule in UTC, because Temporal may skip one run in a repeated hour. The two are equivalent where clocks change by whole
- * hours.
- */
+/** Expresses an hourly schedule in UTC, which is equivalent for whole-hour changes, because Temporal may skip a run in a repeated hour. */
 function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: readonly ClockChange[]): CronCalendars | undefined {
   const isHourly = hours.length === 24 && days.length === 31 && months.length === 12 && weekdays.length === 7;
   const [aheadMs, ...others] = new Set(changes.map(({ offsetMs }) => (offsetMs + DAY_MS) % HOUR_MS));
@@ -97,10 +94,7 @@ function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: 
   return { timezone: 'UTC', calendars: [{ minute: allOr(inUtc, 60), hour: '*' }], skip: [] };
 }
 
-/**
- * @param changing the clock changes whose repeated times are skipped
- * @param late the clock changes that get a catch-up run at their end
- */
+/** `changing`: the clock changes whose repeated times are skipped. `late`: the changes that get a catch-up run at their end. */
 function inTimeZone(cron: Cron, changes: ClockChange[], changing: ClockChange[], late: ClockChange[]): CronCalendars {
   const { days, months, weekdays, isEitherDay, timeZone } = cron;
   const time = { minute: allOr(cron.minutes, 60), hour: allOr(cron.hours, 24) };

@@ -1,7 +1,4 @@
-/**
- * Parses a cron expression as cron(8) does: five fields, or a short form such as `@daily`. A time zone may precede it, as in `CRON_TZ=Europe/Berlin 0
- * 3 * * *`.
- */
+/** Parses cron expressions as cron(8) does: five fields or a form such as `@daily`, optionally after a prefix such as `CRON_TZ=Europe/Berlin`. */
 import { quantity } from './units.ts';
 
 /** A parsed cron expression. Each field lists all matching values in ascending order. */

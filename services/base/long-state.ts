@@ -1,7 +1,4 @@
-/**
- * Base class for the workflow state of long-running work, such as a backup or disk balancing: the phase, whether it is paused, a message, and the
- * start and end times.
- */
+/** Base class for the workflow state of long-running work, such as a backup: its phase, pause state, message, and start and end times. */
 export class LongState<Phase extends string> {
   paused = false;
   /** Rate limit in bytes or objects per second. Undefined means no limit, or the cluster's default. */

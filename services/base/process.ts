@@ -28,10 +28,7 @@ function readBootId(): Promise<string> {
   return bootId;
 }
 
-/**
- * The start time of process `pid`, as an opaque text for comparisons. Undefined if there is no such process, or if it is a zombie, which has ended and only
- * waits for its parent.
- */
+/** The start time of process `pid`, as an opaque string for comparisons. Undefined if there is no such process, or if it is a zombie. */
 export async function processStartTime(pid: number): Promise<string | undefined> {
   if (!Number.isInteger(pid) || pid <= 0) return undefined;
   return process.platform === 'linux' ? await startTimeFromProc(pid) : await startTimeFromPs(pid);

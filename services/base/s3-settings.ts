@@ -1,7 +1,4 @@
-/**
- * Settings for S3 clients, read from the standard AWS sources: the environment, and the profile in `~/.aws/config`. The SDK finds access keys by
- * itself.
- */
+/** Settings for S3 clients, read from the environment and the profile in `~/.aws/config`. The SDK finds access keys by itself. */
 export interface S3Settings {
   /** Undefined for Amazon's own service. */
   readonly endpoint?: string;

@@ -1,8 +1,6 @@
 const MOMENT = /^(\d{4}-\d\d-\d\d)(?: (\d\d:\d\d:\d\d)(?:\.(\d{1,6}))?)?(?:\+00)?$/;
 
-/**
- * Parses a UTC date or timestamp in DuckDB's format. @returns microseconds since 1970, or undefined for other text, such as dates after the year 9999
- */
+/** Parses a UTC date or timestamp in DuckDB's format to microseconds since 1970. Undefined for other text, such as years after 9999. */
 export function microsOf(text: string): bigint | undefined {
   const [, date, time = '00:00:00', fraction = ''] = MOMENT.exec(text) ?? [];
   return date === undefined ? undefined : BigInt(Date.parse(`${date}T${time}Z`)) * 1_000n + BigInt(fraction.padEnd(6, '0'));

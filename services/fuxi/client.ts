@@ -1,4 +1,4 @@
-/** What other services use of Fuxi: signing jobs, the tasks of a query, and user-defined functions. */
+/** Fuxi's API for other services: signing jobs, the tasks of a query, and user-defined functions. */
 
 export { valueKind } from './core/function-values.ts';
 export { queryTasks } from './core/query-tasks.ts';

@@ -405,7 +405,7 @@ export interface Decision {
   because: string;
 }
 
-/** What the workflow `fuxiJob` returns. */
+/** The result of the workflow `fuxiJob`. */
 export interface JobResult {
   outputs: { directory: string; files: number; bytes: number; records: number }[];
   tasks: Record<string, TaskProgress>;

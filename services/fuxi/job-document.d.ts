@@ -32,10 +32,7 @@ export interface JobDocument {
   tasks: Record<string, JobTask>;
   /** @default [] */
   pipes?: JobPipe[];
-  /**
-   * A `.tgz` file in Pangu with files for all tasks without a `package`. Written by `feitian job submit`, which uploads the programs next to the
-   * document.
-   */
+  /** A `.tgz` in Pangu with files for all tasks without a `package`. `feitian job submit` makes it from the programs next to the document. */
   programs?: string;
   /** The run id of a failed run of this job, whose finished tasks are reused if their input is unchanged. Written by `feitian job retry`. */
   retryOf?: string;

@@ -1,4 +1,4 @@
-/** What `feitian/sdk` offers besides types, see sdk.d.ts. It is plain JavaScript without imports, so that any project can load it. */
+/** The run-time part of `feitian/sdk` (see sdk.d.ts). It is plain JavaScript without imports, so that any project can load it. */
 const isPath = (end) => end.includes('://');
 
 class Job {

@@ -47,10 +47,7 @@ export interface RoleConfig {
      */
     leaseReads?: boolean;
   };
-  /**
-   * Address of this host's proxy, `unix:///path`. The role kuafu-proxy listens there, and all other roles send their calls through it. @default no
-   * proxy
-   */
+  /** Address of this host's kuafu-proxy, `unix:///path`, through which all other roles send their calls. @default no proxy */
   proxy?: string;
   /** Postgres URL. Set for roles that have tables. */
   databaseUrl?: string;

@@ -1,6 +1,6 @@
 /**
- * What a role says about itself. Each room has a `role.ts` beside the code that the role runs, and `infra/roles/all.ts` lists them. From these declarations come the
- * flags and variables of `feitian run`, the keys, ports and order of start of a local cluster, its `cluster.json`, and the tables in the manual.
+ * The declaration of a role: a service that a process can run. Each module has a `role.ts`, and `infra/roles/all.ts` lists them. They generate the
+ * flags and variables of `feitian run`, the keys, ports and start order of a local cluster, its `cluster.json`, and the tables in the manual.
  */
 import type { z } from 'zod';
 import type { StartRole } from './config-contract.ts';

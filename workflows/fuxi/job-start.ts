@@ -1,7 +1,4 @@
-/**
- * Determines a job's date before its document is parsed. That depends on what started the job: a user, or a schedule created by Feitian or by a
- * Temporal client.
- */
+/** Determines a job's date before its document is parsed. It depends on the starter: a user, or a schedule of Feitian or a Temporal client. */
 import { defineSearchAttributeKey } from '@temporalio/common';
 import { patched, upsertMemo, workflowInfo } from '@temporalio/workflow';
 import type { Problem } from '../../services/base/problems.ts';

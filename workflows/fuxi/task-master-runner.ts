@@ -44,10 +44,7 @@ export interface TaskMasterRunnerInput {
   shard: number;
   /** Number of TaskMasters of this task. @default 1 */
   shards?: number;
-  /**
-   * Instance numbers, with parallel arrays of facts about each instance, which keeps the payload small. If `facts` is set, the arrays are in that
-   * file instead.
-   */
+  /** Instance numbers, with their facts in parallel arrays to keep the payload small. If `facts` is set, that file has the arrays. */
   instances: InstanceFacts & { indexes: number[]; facts?: string };
   firstAttempt: number;
   input: TaskInput;

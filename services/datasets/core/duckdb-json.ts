@@ -1,7 +1,4 @@
-/**
- * Parses DuckDB's JSON for queries and plans. It contains numbers that JavaScript would round, such as 64-bit integers, and `NaN`, which is not valid
- * JSON.
- */
+/** Parses DuckDB's JSON for queries and plans, which has 64-bit integers that JavaScript would round, and `NaN`, which is not valid JSON. */
 
 /** Strings are matched first, so that digits inside them are left alone. */
 const TEXTS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?(?:NaN|Infinity|\d[\d.eE+-]*)/g;

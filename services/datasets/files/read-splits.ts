@@ -5,6 +5,7 @@ import { readFailure } from './input-failure.ts';
 
 export type PlannedFiles = SplitsFile & LeftOut;
 
+/** Returns the input ranges of a task's instances, which `splits` has inline or names as a file in Pangu. */
 export async function readSplits(pangu: PanguClient, splits: Splits): Promise<PlannedFiles> {
   if (typeof splits !== 'string') return splits;
   try {

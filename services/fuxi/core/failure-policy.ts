@@ -29,10 +29,7 @@ const KINDS: Record<FuxiCode, FailureKind> = {
 
 export const ATTEMPTS_DEFAULT = 4;
 
-/**
- * Whether the program exited with an error message. The same message twice indicates a bug, whereas a signal or a bare exit code can have many
- * causes.
- */
+/** Whether the program exited with an error message. The same message twice indicates a bug; a signal or bare exit code has many causes. */
 export const isExplained = (code: FuxiCode, message: string): boolean =>
   code === 'ProgramFailed' && !/^(killed by|exit code \d+$)/.test(message);
 

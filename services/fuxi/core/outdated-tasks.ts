@@ -2,10 +2,7 @@
 import type { Job, Task } from './document.ts';
 import type { Fingerprints, FinishedTasks } from './planned-job.ts';
 
-/**
- * @param present the current input fingerprints of each finished task
- * @returns the reason for each outdated task, by name
- */
+/** Returns the reason for each outdated task, by name. `present` has the current input fingerprints of each finished task. */
 export function outdatedTasks(job: Job, { planned, done }: FinishedTasks, present: ReadonlyMap<string, Fingerprints>): Map<string, string> {
   const outdated = new Map<string, string>();
   for (const name of job.order) {

@@ -1,7 +1,4 @@
-/**
- * The key of a run in the ledger of runs: its group, job, parameters and period. It is derived from the document, so even a run that never began has
- * one.
- */
+/** A run's key in the ledger of runs: group, job, parameters and period. It comes from the document, so even an unstarted run has one. */
 import { dateOf, localMsOf, type Timetable, timetableOf } from '../../base/timetable.ts';
 import { type Fields, isDated } from './job-dates.ts';
 

@@ -59,10 +59,7 @@ export class Sampler {
   }
 }
 
-/**
- * Reads the samples from the last bytes of a file.
- * @returns the number of bytes that are needed, if `tail` has fewer
- */
+/** Reads the samples from the last bytes of a file. If `tail` is too short, returns the number of bytes that are needed. */
 export function decodeSamples(tail: Uint8Array, fileBytes: number): SampledRun | number {
   const { indexOffset, entries } = readFooter(tail, VERSION);
   const start = tail.length - (fileBytes - indexOffset);

@@ -37,10 +37,7 @@ export interface FuxiMasterPorts {
 
 export const start: StartRole = async (config) => startFuxiMaster(config, { workflows: await config.workflows!() });
 
-/**
- * Starts the role `fuxi-master`. Resolves when this process leads, or stands by because another one leads
- * (leadership.ts).
- */
+/** Starts the role `fuxi-master`. Resolves when this process is the leader, or a standby for another leader (leadership.ts). */
 export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Promise<RunningRole & { address: string }> {
   const { log = createLogger({ role: 'fuxi-master' }) } = ports;
   return runRole(config, { service: FUXI_MASTER_SERVICE, log }, async ({ nuwa, kuafu, closing }) => {

@@ -17,10 +17,7 @@ export class GivenFiles {
     this.#given = changeTimes(work);
   }
 
-  /**
-   * Removes the files that an attempt left behind.
-   * @returns false if the attempt removed or changed any of the initial files.
-   */
+  /** Removes the files that an attempt left behind. @returns false if the attempt removed or changed any of the initial files. */
   async restore(): Promise<boolean> {
     try {
       const left = [

@@ -65,7 +65,7 @@ process.on('message', (message: AttemptOrder | IdentityRenewal) => {
   if ('kind' in message) void speakFor(message.identity);
   else void run(message);
 });
-// An error that nobody catches may have damaged any state, so the attempt fails and this process ends.
+// An uncaught error may have damaged any state, so the attempt fails and this process ends.
 process.on('uncaughtException', (error) => {
   if (present) tell({ kind: 'result', result: failed(error) }, killOwnGroup);
   else killOwnGroup();

@@ -21,7 +21,7 @@ const OUTPUT_OPEN_MS = 10_000;
 /** Standard error written before the exit arrives at once. The pipe stays open longer only if a process has left the group. */
 const LAST_WORDS_MS = 500;
 
-/** What `setpriv`, or the shell in an image, prints if there is no such program, or it is not executable. */
+/** The error that `setpriv`, or the shell in an image, prints if the program is missing or not executable. */
 const NOT_STARTED = /^(setpriv: failed to execute |feitian: (line )?\d+: exec: )/m;
 
 export interface CommandOptions {

@@ -1,7 +1,4 @@
-/**
- * Runs a module program in this process. It awaits the program only if it returns a promise, so a synchronous program costs only a
- * function call per record.
- */
+/** Runs a module program in this process. Only returned promises are awaited, so a synchronous program costs one function call per record. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { RecordFormat } from '../../datasets/contract.ts';

@@ -18,10 +18,7 @@ const samples = (): object[] => [
   async () => {},
 ];
 
-/**
- * Takes a deep snapshot of the shared globals and of the objects in `given`.
- * @returns a function that checks whether they are still unchanged
- */
+/** Takes a deep snapshot of the shared globals and the objects in `given`. @returns a function that checks that they are unchanged */
 export function watchGlobals(given: readonly object[]): () => boolean {
   const all = globalThis as Record<string, unknown>;
   const objects = new Set<object>();

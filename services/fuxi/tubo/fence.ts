@@ -38,7 +38,7 @@ export async function openFence(dataDir: string, paths: readonly string[] = []):
   );
   const users = await claimUsers();
   if (!users)
-    throw new Error('--fence has no users left for this Tubo: other Tubos, people, services or containers of this machine use their ids');
+    throw new Error('--fence has no users left for this Tubo: other Tubos, accounts, services or containers of this host use their ids');
   let last = 0;
   return {
     hasNamespaces,
@@ -48,7 +48,7 @@ export async function openFence(dataDir: string, paths: readonly string[] = []):
         const uid = users.first + last;
         if (!taken.has(uid)) return { uid, hasNamespaces };
       }
-      throw new FuxiError('NodeLost', `this node can fence in ${USERS_OF_A_NODE} containers at the same time, and has as many`);
+      throw new FuxiError('NodeLost', `this node can sandbox ${USERS_OF_A_NODE} containers at a time, and is at that limit`);
     },
     close: () => users.release(),
   };
@@ -74,9 +74,9 @@ export function assertCanSeparate({ image, network }: BatchRequest, fence: Runne
   const wanted = image !== undefined ? '"image"' : network === false ? '"network": false' : undefined;
   if (wanted === undefined || fence?.hasNamespaces) return;
   const missing = fence
-    ? 'the fence of this node has no namespaces: they need the program "unshare", and a data directory outside /tmp'
+    ? 'the sandbox of this node has no namespaces: they need the program "unshare", and a data directory outside /tmp'
     : 'this node has none: start its Tubo as root with --fence';
-  throw new FuxiError('ProgramFailed', `${wanted} of a task needs a node with a fence, and ${missing}`);
+  throw new FuxiError('ProgramFailed', `${wanted} of a task needs a node with a sandbox, and ${missing}`);
 }
 
 /** Creates a world-writable directory with the sticky bit, like /tmp. */

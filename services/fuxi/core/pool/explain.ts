@@ -79,7 +79,7 @@ export function forecast(pool: Pool, exchanges: readonly FullExchange[], nowMs: 
     const requester = copy.requesters.get(requesterKey(exchange))!;
     const now = requester.containers.size;
     if (deficitOf(requester) === 0) return { now, takenBack: 0 };
-    const why = now > 0 ? 'the rest waits for room' : whyWaiting(copy, requester, line.indexOf(requester) + 1);
+    const why = now > 0 ? 'the rest waits for free capacity' : whyWaiting(copy, requester, line.indexOf(requester) + 1);
     return { now, takenBack: taken, why };
   });
 }

@@ -59,7 +59,7 @@ export function clearForServices(pool: Pool, node: NodeBooks): PoolEffect[] {
 }
 
 const NO_RESOURCES: Resources = { cpu: 0, memoryMiB: 0, virtual: {} };
-const FOR_SERVICE = 'a service on its node needs the room';
+const FOR_SERVICE = 'a service on its node needs the resources';
 
 const newestFirst = (node: NodeBooks): PoolContainer[] => [...node.containers.values()].sort((a, b) => b.age - a.age);
 

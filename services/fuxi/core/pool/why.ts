@@ -48,7 +48,7 @@ export function whyWaiting(pool: Pool, requester: Requester, place: number): str
   if (allowed.length === 0) return `${holds}${needs}; it avoids ${listed(large.map((node) => node.id))}, and no other node is large enough`;
   if (requester.gang) {
     const room = allowed.reduce((sum, node) => sum + countFitting(requester.resources, node.free), 0);
-    return `${holds}${needs} for each of ${requester.want} instances at once, and the nodes have room for ${room} now; ${ordinal(place)} in line`;
+    return `${holds}${needs} for each of ${requester.want} instances at once, and the nodes have free capacity for ${room} now; ${ordinal(place)} in line`;
   }
   const avoided = requester.avoid.length > 0 ? `; avoids ${listed(requester.avoid)}` : '';
   return `${holds}${needs}; ${closest(requester, allowed, freeOf)}${avoided}; ${ordinal(place)} in line`;
@@ -73,7 +73,7 @@ export function whyNever(pool: Pool, requester: Requester): string | undefined {
     if (room >= (gang ? want : 1)) return undefined;
   }
   if (room > 0)
-    return `${needs} for each of ${want} instances at once, but all nodes together have room for ${room}, so it can never start`;
+    return `${needs} for each of ${want} instances at once, but all nodes together have capacity for ${room}, so it can never start`;
   const labelled = [...pool.nodes.values()].filter((node) => hasLabels(node.labels ?? {}, labels));
   if (labelled.length === 0) return `${needs}, on a node with ${describeLabels(labels)}, and there is none`;
   const nodes = labelled.filter((node) => admits(node, access));
@@ -88,7 +88,7 @@ function describeLabels(wanted: Labels): string {
   const { 'feitian.fence': fence, ...labels } = wanted;
   const named = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
   return [
-    ...(fence ? ['a fence (its Tubo runs as root with --fence)'] : []),
+    ...(fence ? ['a sandbox (its Tubo runs as root with --fence)'] : []),
     ...(named.length > 0 ? [`the label ${named.join(' and ')}`] : []),
   ].join(' and ');
 }
@@ -106,7 +106,7 @@ function closest(requester: Requester, nodes: NodeBooks[], measure: (node: NodeB
   });
   measured.sort((a, b) => a.gap - b.gap || (a.id < b.id ? -1 : 1));
   const named = measured.slice(0, NODES_NAMED_MAX).map(({ id, short }) => {
-    if (short.length === 0) return `${id} has room but is kept for a larger request`;
+    if (short.length === 0) return `${id} has free capacity but is kept for a larger request`;
     return `${id} has ${short.map(({ dimension, has }) => `${amount(dimension, Math.max(0, has))}`).join(' and ')} ${word}`;
   });
   const others = measured.length - named.length;

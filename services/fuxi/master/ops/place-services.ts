@@ -7,6 +7,7 @@ interface PlaceRequest {
   failedStarts?: Record<string, number> | undefined;
 }
 
+/** Chooses nodes for the instances of a Dayu service (see core/pool/place-services.ts). */
 export function createPlaceServices({ pool }: FuxiMaster) {
   return async ({ roles, present, failedStarts }: PlaceRequest) => placeServices(pool, roles, present, failedStarts);
 }
