@@ -51,7 +51,7 @@ export function createRecordActivities(services: EcsServices) {
         const earlier = all.filter(({ id }) => drafts.some((draft) => draft.id === id));
         if (earlier.length > 0) return drafts.map(({ id }) => earlier.find((each) => each.id === id)!);
         const taken = drafts.flatMap(({ name, group }) => [name, group ?? name]).find((name) => all.some((each) => isCalled(each, name)));
-        if (taken) throw new EcsError('MachineExists', `there is a machine or a group ${taken} already; choose another name`);
+        if (taken) throw new EcsError('MachineExists', `there is a guest or a group ${taken} already; choose another name`);
         const [ports, addresses] = [await RouterPorts.read(services, all), new Set(all.map(({ address }) => address))];
         const added: Machine[] = [];
         for (const draft of drafts) {
@@ -103,5 +103,5 @@ async function assertNoOtherService({ dayuMaster }: EcsServices, name: string): 
   const application = applicationOf(name);
   const found = await dayuMaster.application({ application }).catch(unless('UnknownApplication'));
   if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))
-    throw new EcsError('MachineExists', `the machine would be the service ${application}, which is another one; choose another name`);
+    throw new EcsError('MachineExists', `the guest would be the service ${application}, which is another one; choose another name`);
 }

@@ -10,7 +10,7 @@ import { RouterPorts } from './router-ports.ts';
 import type { EcsServices } from './services.ts';
 
 const NO_BRIDGE =
-  'this needs a bridge, and none runs; start a local cluster as root with "feitian up --ecs-bridge", or each computer of another with the role ecs-bridge';
+  'this needs a bridge, and none runs; start a local cluster as root with "feitian up --ecs-bridge", or each host of another cluster with the role ecs-bridge';
 const LOOK_MS = 50;
 const APPLY_MS_MAX = 10_000;
 
@@ -29,7 +29,7 @@ export function createChangeMachineRule(services: EcsServices) {
       if (allow && from === NODES && (await childrenOf(services.nuwa, `${SERVICES_PATH}/${BRIDGE_SERVICE}`)).length === 0)
         throw new EcsError('NotPossible', NO_BRIDGE);
       if (allow && from !== undefined && from !== OUTSIDE && from !== NODES && sources.length === 0)
-        throw new EcsError('UnknownMachine', `there is no machine or group ${from}; see: feitian ecs ls`);
+        throw new EcsError('UnknownMachine', `there is no guest or group ${from}; see: feitian ecs ls`);
       let routerPort = routesOf(own)[routeOf(port)];
       if (allow && from === OUTSIDE && (routerPort === undefined || (rule.routerPort ?? routerPort) !== routerPort))
         routerPort = await (await RouterPorts.read(services, all)).take(own, rule.routerPort);

@@ -83,7 +83,7 @@ function spanOf(series: Series, base: BaseBackup): Span | undefined {
  */
 export function spanFor(series: readonly Series[], moment: number | 'latest', show = formatTime): Span {
   const spans = spansOf(series);
-  if (spans.length === 0) throw new ArchiveError('NoMoment', 'the archive has no complete base backup yet, so no moment can be restored');
+  if (spans.length === 0) throw new ArchiveError('NoMoment', 'the archive has no complete base backup yet, so nothing can be restored');
   if (moment === 'latest') return spans.reduce((best, span) => (span.toMs >= best.toMs ? span : best));
   const found = spans.findLast(({ fromMs, toMs }) => fromMs <= moment && moment <= toMs);
   if (found) return found;

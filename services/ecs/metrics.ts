@@ -16,10 +16,10 @@ export const MACHINE_METRICS = {
 
 /** Exported by each worker for the whole cluster, so that a guest whose keeper is dead is visible too. */
 export const MACHINE_RECORD_METRICS = {
-  wanted: gauge('feitian_ecs_wanted', '1 if the machine should run, 0 if it is stopped', 'machine', 'kind'),
+  wanted: gauge('feitian_ecs_wanted', '1 if the guest should run, 0 if it is stopped', 'machine', 'kind'),
   quotaShare: gauge(
     'feitian_ecs_quota_share',
-    'What the machines of a quota group have, as a share of its limit; resource is machines, cpu, memoryMiB or diskBytes',
+    'Usage of a quota group, as a share of its limit; resource is machines, cpu, memoryMiB or diskBytes',
     'group',
     'resource',
   ),

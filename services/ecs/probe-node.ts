@@ -28,7 +28,7 @@ const run = (command: string, ...args: string[]) => runProgram(command, args, { 
 
 export async function probeNode(): Promise<NodeAbilities> {
   if (process.platform !== 'linux') {
-    const lack = 'machines need a node with Linux';
+    const lack = 'VMs and containers need a node with Linux';
     return { lacks: { kvm: lack, container: lack, emulation: lack }, models: {} };
   }
   const [sandbox, vm, container, kvm] = await Promise.all([

@@ -106,7 +106,7 @@ export class Machines {
 }
 
 function unknown(name: string): never {
-  throw new EcsError('UnknownMachine', `there is no machine ${name}; see: feitian ecs ls`);
+  throw new EcsError('UnknownMachine', `there is no guest ${name}; see: feitian ecs ls`);
 }
 
 /** Retries an optimistic read-modify-write until it has no conflict. */

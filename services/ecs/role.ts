@@ -2,7 +2,7 @@ import type { Role } from '../roles/contract.ts';
 
 export const ecsBridgeRole = {
   name: 'ecs-bridge',
-  about: 'lets programs on a computer reach machines at their addresses; needs root',
+  about: 'lets programs on a host reach VMs and containers at their addresses; needs root',
   needs: { nuwa: true },
   stops: 'work',
   isOptional: true,

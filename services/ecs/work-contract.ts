@@ -66,7 +66,7 @@ export const ruleSchema = z
     to: z
       .string()
       .refine(isNetwork, 'must be an IPv4 address, or a range such as 10.1.0.0/16')
-      .refine((to) => !isNetwork(to) || !contains(MACHINE_NETWORK, to), 'is an address of machines; name the machine or its group')
+      .refine((to) => !isNetwork(to) || !contains(MACHINE_NETWORK, to), 'is in the guest network; name the guest or its group')
       .optional(),
     /** Only with `from: "outside"`. @default a free port */
     routerPort: z.int().min(1_024, 'must be 1024 to 65535').max(65_535, 'must be 1024 to 65535').optional(),

@@ -12,7 +12,7 @@ export interface PastRequest {
   readonly signal: AbortSignal;
 }
 
-/** What a front needs of the machine and the installation that it runs in. `infra/roles/ots.ts` provides it. */
+/** What a frontend needs from its host and the Feitian installation. `infra/roles/ots.ts` implements it. */
 export interface Machine {
   /** Where the cluster's own database is archived, if it is. */
   ownArchive(): { directory: string; keepMs: number } | undefined;

@@ -1,7 +1,7 @@
 import type { Role } from '../roles/contract.ts';
 import { REGION } from './core/describe.ts';
 
-/** `infra/roles/ots.ts` starts it, because restores need the programs of Postgres. */
+/** The role `ots`. `infra/roles/ots.ts` starts it, because restores need the Postgres binaries. */
 export const otsRole = {
   name: 'ots',
   about: 'tables for DynamoDB clients',

@@ -7,7 +7,7 @@ export const KEEPER_METRICS = {
   standbys: gauge('feitian_rds_standbys', 'Standbys that follow this primary', 'database'),
   lagBytes: gauge('feitian_rds_lag_bytes', 'Log that a standby of this primary has not applied', 'database', 'standby'),
   diskShare: gauge('feitian_rds_disk_share', 'Size of this instance with all its log, as a share of its limit', 'database'),
-  diskLevel: gauge('feitian_rds_disk_level', '0: enough room; 1: almost full; 2: refuses writes; 3: refuses connections', 'database'),
+  diskLevel: gauge('feitian_rds_disk_level', '0: enough free space; 1: almost full; 2: refuses writes; 3: refuses connections', 'database'),
   connectionsShare: gauge('feitian_rds_connections_share', 'Connections of this instance, as a share of max_connections', 'database'),
   transactions: counter('feitian_rds_transactions_total', 'Transactions that have ended on this instance', 'database'),
   slowStatements: counter('feitian_rds_slow_statements_total', 'Statements that took longer than log_min_duration_statement', 'database'),

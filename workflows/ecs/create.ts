@@ -16,7 +16,7 @@ type Origin = Awaited<ReturnType<Activities['findMachineOrigin']>>;
 export function ecsCreate(document: unknown): Promise<MachineResult> {
   return withLocks(createSchema, document, async (work, create) => {
     if (work.found[0]?.phase) throw new EcsError('MachineExists', halfMade(work.found[0]));
-    if (work.found[0]) throw new EcsError('MachineExists', `there is a machine ${work.found[0].name} already; choose another name`);
+    if (work.found[0]) throw new EcsError('MachineExists', `there is a guest ${work.found[0].name} already; choose another name`);
     const origin = await quick.findMachineOrigin.executeWithOptions({ summary: 'read the image' }, [create]);
     const { drafts, notes } = await plan(work, create, origin);
     const added = await CancellationScope.nonCancellable(() =>
@@ -48,10 +48,10 @@ async function plan({ step, user }: Work, create: Create, origin: Origin) {
 
   const names = namesOf(create);
   const wanted = { count: names.length, cpu, memoryMiB };
-  const probed = await probeNodes((await quick.findMachineRoom.executeWithOptions({ summary: 'look for room' }, [wanted])).nodes);
+  const probed = await probeNodes((await quick.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [wanted])).nodes);
   const { engine, nodes } = place(probed, { ...wanted, engines, siblings: [] });
   if (engine === 'emulation')
-    step(`the processor is emulated, so the machine is slow and boots in minutes. ${whatIsMissing(probed, engines.slice(0, -1))}`);
+    step(`the processor is emulated, so the VM is slow and boots in minutes. ${whatIsMissing(probed, engines.slice(0, -1))}`);
   const group = create.count === undefined ? undefined : create.machine;
   const common = { group, quotaGroup, user, origin: origin.name, engine, cpu, memoryMiB, diskBytes, keys };
   const drafts = names.map((name, i) => ({ ...common, name, id: uuid4().replaceAll('-', '').slice(0, 12), node: nodes[i]! }));
@@ -60,7 +60,7 @@ async function plan({ step, user }: Work, create: Create, origin: Origin) {
 
 function sharedRacks(probed: readonly ProbedNode[], nodes: readonly string[]): string[] {
   const racks = new Set(nodes.map((node) => probed.find(({ id }) => id === node)!.rack)).size;
-  return racks < nodes.length ? [`Some share a rack, because only ${racks === 1 ? '1 rack has' : `${racks} racks have`} room`] : [];
+  return racks < nodes.length ? [`Some share a rack, because only ${racks === 1 ? '1 rack has' : `${racks} racks have`} capacity`] : [];
 }
 
 /** The keeper starts while the disk is being cloned, and waits for it. @returns notes for the user */

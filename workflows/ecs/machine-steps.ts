@@ -37,7 +37,7 @@ export function withMachine<Document extends { machine: string; user: string }>(
 ): Promise<MachineResult> {
   return withLocks(schema, given, (work, document) => {
     const [machine] = work.found;
-    if (!machine) throw new EcsError('UnknownMachine', `there is no machine ${document.machine}; see: feitian ecs ls`);
+    if (!machine) throw new EcsError('UnknownMachine', `there is no guest ${document.machine}; see: feitian ecs ls`);
     if (machine.phase && !inAnyPhase) throw new EcsError('NotPossible', halfMade(machine));
     return act(new MachineSteps(work, machine), document);
   });
@@ -79,7 +79,7 @@ export class MachineSteps {
   async choosePlace({ among = () => true, stays = false, size = this.machine, boot }: PlaceWishes = {}): Promise<Place> {
     const { machine } = this;
     const wanted = { count: 1, cpu: size.cpu, memoryMiB: size.memoryMiB };
-    const { nodes, siblings } = await quick.findMachineRoom.executeWithOptions({ summary: 'look for room' }, [{ ...wanted, machine }]);
+    const { nodes, siblings } = await quick.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [{ ...wanted, machine }]);
     const own = nodes.filter(({ id, room }) => stays && id === machine.node && room > 0);
     const engines = boot ? [boot.engine] : enginesAfter(machine.engine);
     const probed = await probeNodes(own.length > 0 ? own : nodes.filter(({ id }) => among(id)));

@@ -18,7 +18,7 @@ export function probeNodes(nodes: readonly Candidate[]): Promise<ProbedNode[]> {
       return { ...node, ...(await probeMachineNode()) };
     } catch (error) {
       if (isCancellation(error)) throw error;
-      const lack = `Tubo did not answer, or is of a version without machines (${rootOf(error).message.slice(0, 60)})`;
+      const lack = `Tubo did not answer, or is of a version without ECS (${rootOf(error).message.slice(0, 60)})`;
       return { ...node, lacks: { kvm: lack, container: lack, emulation: lack }, models: {} };
     }
   };

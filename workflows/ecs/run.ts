@@ -61,7 +61,7 @@ export async function withLocks<Document extends { machine: string; user: string
     { key: SEARCH_ATTRIBUTE_KEYS.application, value: applicationOf(machine) },
   ]);
   const show = (): void =>
-    setCurrentDetails([`Machine **${machine}**: ${progress.phase}`, '', ...codeBlock(progress.steps.join('\n'))].join('\n'));
+    setCurrentDetails([`Guest **${machine}**: ${progress.phase}`, '', ...codeBlock(progress.steps.join('\n'))].join('\n'));
   const step = (summary: string): { summary: string } => {
     progress.steps.push(summary);
     show();

@@ -23,7 +23,7 @@ export function ecsSnapshot(document: unknown): Promise<MachineResult> {
     if (others.length < snapshots.length)
       throw new EcsError('SnapshotExists', `there is a snapshot ${name}@${snapshot} already; choose another name`);
     if (snapshots.length >= SNAPSHOTS_MAX)
-      throw new EcsError('NotPossible', `a machine can have ${SNAPSHOTS_MAX} snapshots; remove one first`);
+      throw new EcsError('NotPossible', `a guest can have ${SNAPSHOTS_MAX} snapshots; remove one first`);
 
     // A workflow that was terminated may have left a file of this name, with older data.
     await removeFile(true);

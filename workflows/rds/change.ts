@@ -33,7 +33,7 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
     };
     const newKeepers = needsNewKeepers(before, after);
     const added =
-      movesNodes || newKeepers ? await quick.chooseDatabaseNodes.executeWithOptions({ summary: 'look for room' }, [wanted]) : [];
+      movesNodes || newKeepers ? await quick.chooseDatabaseNodes.executeWithOptions({ summary: 'find free capacity' }, [wanted]) : [];
     const isReplicated = database.isReplicated || added.length > 0;
     let extensions: string[] = [];
     if (added.length > 0 && guardsMoves()) {

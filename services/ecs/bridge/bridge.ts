@@ -33,7 +33,7 @@ export class Bridge {
   /** `address`: this host's address in the guest network. `host`: the address at which other hosts reach it. Errors: NotPossible. */
   static async open(address: string, host: string): Promise<Bridge> {
     await assertCanBridge();
-    if (await hasRoute()) throw new EcsError('NotPossible', 'this computer has a bridge of machines already, perhaps of another cluster');
+    if (await hasRoute()) throw new EcsError('NotPossible', 'this host already has an ECS bridge, perhaps of another cluster');
     const sandbox = await Sandbox.open();
     try {
       const [there, length] = [`netns ${sandbox.pid}`, MACHINE_NETWORK.split('/')[1]];
@@ -74,13 +74,13 @@ export async function hasRoute(): Promise<boolean> {
 
 /** Checks for root, and that the bridge would not hide a network that the host uses. Errors: NotPossible. */
 export async function assertCanBridge(): Promise<void> {
-  if (!isRoot || process.platform !== 'linux') throw new EcsError('NotPossible', 'the bridge of machines needs root, on Linux');
+  if (!isRoot || process.platform !== 'linux') throw new EcsError('NotPossible', 'the ECS bridge needs root, on Linux');
   const routes: { dst: string; dev?: string }[] = JSON.parse(await ip('-4 -json route show table all'));
   const overlaps = (dst: string): boolean => dst !== 'default' && (contains(dst, MACHINE_NETWORK) || contains(MACHINE_NETWORK, dst));
   const route = routes.find(({ dst, dev }) => dev !== DEVICE && overlaps(dst));
   if (route)
     throw new EcsError(
       'NotPossible',
-      `this computer has a route to ${route.dst}, which a bridge to ${MACHINE_NETWORK} would hide; do without the bridge, and reach machines through the router`,
+      `this host has a route to ${route.dst}, which a bridge to ${MACHINE_NETWORK} would hide; do without the bridge, and reach guests through the router`,
     );
 }

@@ -18,7 +18,7 @@ const LOOK_MS = 5_000;
 export const start: StartRole = async (config) => {
   const log = createLogger({ role: BRIDGE_SERVICE });
   const { address: host } = await lookup(new URL(config.listen).hostname, { family: 4 });
-  if (host === '0.0.0.0') throw new Error(`${BRIDGE_SERVICE} needs --listen with the address at which other computers reach this one`);
+  if (host === '0.0.0.0') throw new Error(`${BRIDGE_SERVICE} needs --listen with the address at which other hosts reach this one`);
   return await runRole(config, { service: BRIDGE_SERVICE, instance: host, log }, async ({ nuwa, closing }) => {
     const bridge = await Bridge.open(await addressOf(nuwa, host), host);
     closing(() => bridge.close());

@@ -22,7 +22,7 @@ export function freeAddress(taken: ReadonlySet<string>): string {
     const address = `10.99.${i >> 6}.${(i % 64) * 4 + 2}`;
     if (!taken.has(address)) return address;
   }
-  throw new EcsError('NoRoom', `a cluster can have ${MACHINES_MAX} machines`);
+  throw new EcsError('NoRoom', `a cluster can have ${MACHINES_MAX} guests`);
 }
 
 /** Errors: NoRoom. */

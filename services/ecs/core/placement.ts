@@ -69,7 +69,7 @@ export function place(nodes: readonly ProbedNode[], wanted: Wanted): { engine: E
       .sort((a, b) => inRack(a) - inRack(b) || onNode(a) - onNode(b) || a.usedMiB - b.usedMiB || (a.id < b.id ? -1 : 1));
     if (!best) {
       const size = `${cpu} cpu and ${formatBytes((memoryMiB + OVERHEAD_MIB) * MIB)} of memory`;
-      const found = count > 1 ? `there is room for ${chosen.length} of ${count} machines` : 'there is no room';
+      const found = count > 1 ? `there is capacity for ${chosen.length} of ${count} guests` : 'there is no capacity for a guest';
       const where = able.map(({ id, problem }) => (problem ? `${id} (${problem})` : id)).join(', ');
       throw new EcsError('NoRoom', `${found} with ${size} on ${where}; see: feitian fuxi nodes`);
     }

@@ -7,7 +7,7 @@ export type Use = Required<Quota>;
 export const RESOURCES = ['machines', 'cpu', 'memoryMiB', 'diskBytes'] as const;
 
 export const AMOUNT_TEXT: Record<keyof Use, (amount: number) => string> = {
-  machines: (count) => `${count} ${count === 1 ? 'machine' : 'machines'}`,
+  machines: (count) => `${count} ${count === 1 ? 'guest' : 'guests'}`,
   cpu: (cpu) => `${cpu} cpu`,
   memoryMiB: (mib) => `${formatBytes(mib * MIB)} of memory`,
   diskBytes: (bytes) => `${formatBytes(bytes)} of disks and snapshots`,

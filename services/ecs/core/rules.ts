@@ -48,7 +48,7 @@ const RULES_MAX = 100;
 export function withRule({ ports, reaches }: Rules, rule: Omit<Rule, 'machine' | 'user'>): Rules {
   const { allow, port, from, to } = rule;
   if (allow && !hasRule({ ports, reaches }, rule) && ports.length + reaches.length >= RULES_MAX)
-    throw new EcsError('NotPossible', `a machine can have rules for ${RULES_MAX} ports`);
+    throw new EcsError('NotPossible', `a guest can have rules for ${RULES_MAX} ports`);
   if (from === undefined) {
     const others = reaches.filter((each) => each.network !== to || each.port !== port);
     return { ports, reaches: allow ? [...others, { network: to!, port }] : others };

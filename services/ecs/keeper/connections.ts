@@ -74,7 +74,7 @@ export class Connections {
     const socket = this.#allows(from, port) ? await this.#services.connect(port) : undefined;
     if (!socket || !this.#allows(from, port)) {
       socket?.destroy();
-      throw new EcsError('NotPossible', `no rule lets this machine reach port ${port}`);
+      throw new EcsError('NotPossible', `no rule lets this guest reach port ${port}`);
     }
     this.#linked.set(socket, { from, port });
     return socket.once('close', () => this.#linked.delete(socket));

@@ -167,7 +167,7 @@ export class Keeper {
     const firewall = () => ({ ...this.machine, hosts: this.#hosts, links: this.connections.links });
     const bridge = (): number | undefined => {
       if (this.machine.owner !== owner) return undefined;
-      if (this.#bridge === null) throw new EcsError('NotPossible', `no bridge runs on the computer of ${this.#services.node}`);
+      if (this.#bridge === null) throw new EcsError('NotPossible', `no bridge runs on the host of ${this.#services.node}`);
       return this.#bridge;
     };
     const run = new Run({ ...this.#services, firewall, bridge }, this.machine, owner, arriving);

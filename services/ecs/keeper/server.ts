@@ -34,7 +34,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
   const node = config.node!.id;
   return await runRole(config, { service: KEEPER_SERVICE, instance: keeperName(id, node), log }, async ({ nuwa, kuafu, closing }) => {
     const [machine, hosts] = await Promise.all([new Machines(nuwa).get(name), clusterHosts(nuwa, config.nuwa)]);
-    if (machine.id !== id) throw new EcsError('UnknownMachine', `the machine ${name} with the id ${id} was removed`);
+    if (machine.id !== id) throw new EcsError('UnknownMachine', `the guest ${name} with the id ${id} was removed`);
     const console = new GuestConsole(write);
     const connect = () => createPangu({ cluster: config.cluster, kuafu, nuwa, node, log });
     const host = new URL(config.listen).hostname;
@@ -77,7 +77,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
         );
         const over = new Promise<string>((resolve) => {
           kept.catch((error) => resolve(messageOf(error)));
-          void ended.then(() => signal.aborted || resolve('the records of machines cannot be followed'));
+          void ended.then(() => signal.aborted || resolve('the records of guests cannot be followed'));
         });
         return { over };
       },

@@ -22,7 +22,7 @@ export function chooseNodes(nodes: readonly Candidate[], { staying, leaving, ins
   const size = `${cpu} cpu and ${memoryMiB} MiB of memory`;
   const taken = nodes.filter(({ id }) => staying.includes(id));
   const small = taken.find(({ hasRoom }) => !hasRoom);
-  if (small) throw new RdsError('NoRoom', `${small.id} has no room for ${size}; see: feitian fuxi nodes`);
+  if (small) throw new RdsError('NoRoom', `${small.id} has no capacity for ${size}; see: feitian fuxi nodes`);
   const free = nodes.filter(({ id, hasRoom }) => hasRoom && !staying.includes(id) && !leaving.includes(id));
   const missing = instances - staying.length;
   if (free.length < missing) {
