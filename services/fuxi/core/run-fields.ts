@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { CronError, isTimeZone, parseCron } from '../../base/cron.ts';
 import { localMsOf } from './job-dates.ts';
 
-/** A duration. The number of digits is limited, so that Temporal's timers accept every value. */
+/** A duration such as `90s`: up to six digits and a unit. The limit is enough for any job, and is meant to suit Temporal's timers. */
 const TIME = /^[1-9]\d{0,5}[smhd]$/;
 export const timeSchema = z.string().regex(TIME, 'must be a time such as "90s", "30m", "12h" or "7d"');
 
