@@ -1,4 +1,4 @@
-/** Spawns the process of a command directly, without a sandbox. */
+/** The process of a command, and how Node spawns it directly. starter.ts has a faster way. */
 import { type SpawnOptions, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 
