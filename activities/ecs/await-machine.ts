@@ -13,10 +13,7 @@ const SILENT_MS_MAX = 30_000;
 const BOOT_MS_MAX: Record<Engine, number> = { kvm: 5 * 60_000, container: 5 * 60_000, emulation: 20 * 60_000 };
 
 export function createAwaitMachine(services: EcsServices) {
-  /**
-   * Polls the guest's keeper until the guest reaches `goal`. @returns the keeper's status; null if the goal is `stopped` and the keeper does not
-   * answer. Failures: GuestFailed.
-   */
+  /** Polls until the guest reaches `goal`. @returns its keeper's status; null if the keeper is silent during a stop. Failures: GuestFailed. */
   return ({ machine, goal }: { machine: Machine; goal: 'running' | 'stopped' }): Promise<KeeperStatus | null> =>
     beating(async ({ tell, sleep }) => {
       const limitMs = goal === 'running' ? BOOT_MS_MAX[machine.engine] : SHUTDOWN_MS_MAX + SILENT_MS_MAX;

@@ -10,10 +10,7 @@ import type { RdsServices } from './services.ts';
 
 const FLUSH_MS_MAX = 5 * 60_000;
 
-/**
- * Plans a point-in-time restore. `note` tells the user what the restored database will contain and what it may lack. Failures: UnknownDatabase,
- * NoMoment, BackupFailed.
- */
+/** Plans a point-in-time restore. `note` says what the copy will have, and may lack. Failures: UnknownDatabase, NoMoment, BackupFailed. */
 export function createPlanRestore(services: RdsServices) {
   return function planRestore(restore: Restore): Promise<{ draft: Draft; note: string }> {
     return beating(async () => {

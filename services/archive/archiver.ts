@@ -62,10 +62,7 @@ export interface ArchiverOptions {
   baseEveryMs?: number;
   /** How often to poll the database and check for due work. @default 30 s */
   lookEveryMs?: number;
-  /**
-   * When Postgres's disk has less free space than this, WAL that cannot be stored is dropped. @default 512 MiB, as much as Postgres uses for WAL
-   * anyway
-   */
+  /** Below this much free space on Postgres's disk, WAL that cannot be stored is dropped. @default 512 MiB, Postgres's usual WAL size */
   freeBytesMin?: number;
 }
 
@@ -89,10 +86,7 @@ export class Archiver {
   /** Serializes base backups. */
   #turn: Promise<void> = Promise.resolve();
   #quiet: QuietSince;
-  /**
-   * Current failures: storing WAL (`log`), reaching the database or the store (`look`), or making base backups (`base`). Each can fail while the
-   * others work.
-   */
+  /** Current failures, which are independent: storing WAL (`log`), reaching the database or the store (`look`), base backups (`base`). */
   readonly #problems = new Map<Part, NonNullable<ArchiveStatus['problem']>>();
   /** WAL was dropped, so the next stored file starts a new series. */
   #hasHole = false;

@@ -127,10 +127,7 @@ async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: st
   }
 }
 
-/**
- * Copies as many bytes as the file had when it was opened. WAL replay redoes all later changes, so growth is ignored and a truncated file is padded
- * with zeros.
- */
+/** Copies the file's size as of opening. WAL replay redoes later changes, so growth is ignored and a truncated file is padded with zeros. */
 async function* tarOfFile(dataDir: string, path: string, files: CopiedFile[]): AsyncGenerator<Buffer> {
   let file: FileHandle;
   try {

@@ -111,20 +111,14 @@ async function adoptIn(sql: Sql, database: string, beforeRebuild?: () => Promise
   return rebuilt;
 }
 
-/**
- * Whether the catalog comes from a build with other collation libraries. Samples one collation per recorded version, because there are nearly a
- * thousand.
- */
+/** Whether the catalog comes from a build with other collation libraries. Samples one collation per version, out of nearly a thousand. */
 export async function hasOtherVersions(sql: Sql): Promise<boolean> {
   const found = await sql`select from (select min(oid) as oid, collversion from pg_collation group by collprovider, collversion) samples
     where collversion is not null and collversion <> pg_collation_actual_version(oid)`;
   return found.length > 0;
 }
 
-/**
- * Rebuilds the indexes that can depend on Unicode character classes and case mapping, which may differ between major versions. @returns how many were
- * rebuilt. Errors: NotPossible.
- */
+/** Rebuilds indexes that depend on Unicode classes or case, which vary by major version. @returns their number. Errors: NotPossible. */
 export async function rebuildForUnicode(sql: Sql, database: string): Promise<number> {
   await liftLimits(sql);
   const affected = sql`indexprs is not null or indpred is not null or (0 <> any (indcollation) and ${FIRST_USER_OID} <= any (indclass))`;

@@ -3,10 +3,7 @@ import postgres from 'postgres';
 
 type Sql = postgres.ISql;
 
-/**
- * Opens a single connection that lives until it is closed. By default, the driver replaces a connection after 30 to 60 minutes. That would end a base
- * backup, which belongs to its connection.
- */
+/** Opens one connection with no maximum lifetime. By default the driver replaces it after 30 to 60 minutes, which would abort a base backup. */
 export function connectForBackup(url: string): postgres.Sql {
   return postgres(url, {
     max: 1,

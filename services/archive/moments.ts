@@ -77,10 +77,7 @@ function spanOf(series: Series, base: BaseBackup): Span | undefined {
   return { series, base, fromMs: base.endedMs, toMs, segments, ...(goesOn ? { missing: segment } : {}) };
 }
 
-/**
- * The span from which to restore a point in time: that of the newest suitable base backup, which needs the least WAL. Errors: NoMoment, listing the
- * restorable ranges.
- */
+/** The span to restore a point in time from: the newest one, which needs the least WAL. Errors: NoMoment, listing the restorable ranges. */
 export function spanFor(series: readonly Series[], moment: number | 'latest', show = formatTime): Span {
   const spans = spansOf(series);
   if (spans.length === 0) throw new ArchiveError('NoMoment', 'the archive has no complete base backup yet, so nothing can be restored');

@@ -91,7 +91,7 @@ export interface MachineProgress {
   finishedAtMs?: number;
 }
 
-/** What each workflow returns. */
+/** The result of each workflow. */
 export interface MachineResult {
   machine: string;
   /** Human-readable outcome. */

@@ -2,10 +2,7 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, method } from '../kuafu/contract.ts';
 
-/**
- * OTS is a key-value table store. Programs speak DynamoDB's protocol over HTTP; Feitian's own commands make the same calls through Kuafu. Rights are
- * on `ots://<cluster>/<table>`.
- */
+/** OTS is a key-value table store: DynamoDB's protocol over HTTP, and the same calls over Kuafu. Rights are on `ots://<cluster>/<table>`. */
 export const OTS_SERVICE = 'ots';
 
 /** An attribute value, with exactly one field set. It is canonical: numbers in plain notation, bytes in base64, sets sorted. */

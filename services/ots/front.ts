@@ -21,7 +21,7 @@ export interface Front {
   readonly kuafu: KuafuClient;
   readonly nuwa: NuwaClient;
   pangu(): Promise<PanguClient>;
-  /** For temporary files. */
+  /** Directory for temporary files. */
   readonly dataDir: string;
   /** The WAL archive of the tables' database, if it has one. Restores need both this and `replays`. */
   archive?(): Promise<TableArchive | undefined>;

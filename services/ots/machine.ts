@@ -16,10 +16,7 @@ export interface PastRequest {
 export interface Machine {
   /** Where the cluster's own database is archived, if it is. */
   ownArchive(): { directory: string; keepMs: number } | undefined;
-  /**
-   * Replays an archive in a private Postgres. Closing it removes its files, and so does a failure. Errors: those of the archive, ProgramMissing, the
-   * signal's reason.
-   */
+  /** Replays an archive in a private Postgres; closing or a failure removes it. Errors: the archive's, ProgramMissing, the signal's reason. */
   openPast(request: PastRequest): Promise<OpenDatabase>;
   /** Migrates the schema `ots` in an RDS database. @returns false if the schema is missing and `mayCreate` is false */
   migrate(url: string, options: { mayCreate: boolean }): Promise<boolean>;

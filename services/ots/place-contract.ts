@@ -9,10 +9,7 @@ import { OtsError } from './contract.ts';
 export const PLACE_PATH = '/dayu/rds/ots/place';
 export const PLACE_LOCK_PATH = '/dayu/rds/ots/lock';
 
-/**
- * Identifies the database by name, not id, so the tables come back when a lost database is restored under its name. `router`: the host at which
- * frontends reach it.
- */
+/** By name, not id, so that the tables return when a lost database is restored under its name. `router`: the host that frontends connect to. */
 const inRds = z.object({ database: databaseName, router: z.string().regex(/^([\w.-]+|\[[\da-f:]+\])$/i, 'must be a host without a port') });
 export type RdsPlace = z.output<typeof inRds>;
 

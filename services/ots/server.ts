@@ -12,7 +12,7 @@ import type { Front } from './front.ts';
 import { otsHandlers } from './handlers.ts';
 import { serveTables } from './http/server.ts';
 import type { Machine } from './machine.ts';
-import { followPlace, isPassing } from './place/follow-place.ts';
+import { followPlace, isPassing, type PlaceParts } from './place/follow-place.ts';
 import { placeHandlers } from './place/handlers.ts';
 import { otsPlaceService } from './place-contract.ts';
 import { Replays } from './restore/replays.ts';
@@ -43,7 +43,7 @@ export function startOts(
     const wakeWork = (): void => {
       for (const loop of loops) loop.wake();
     };
-    const parts = { cluster, nuwa, machine, own: { db: database.db, url: config.databaseUrl! }, log, pangu };
+    const parts: PlaceParts = { cluster, nuwa, machine, own: { db: database.db, url: config.databaseUrl! }, log, pangu };
     const place = await followPlace(parts, { countRefusal: (limit) => watched.countRefusal(limit), onConnected: wakeWork });
     closing(place.stop);
     const watched = watchFront(

@@ -42,10 +42,7 @@ export const instanceSchema = z.object({
   node: z.string(),
   /** The newest revision of the record that the keeper has applied. */
   revision: z.int(),
-  /**
-   * `copying`: creating the data directory, by a restore or from the primary. `resting`: stopped, as the record demands. `upgrading`: also while
-   * indexes are rebuilt.
-   */
+  /** `copying`: restoring, or copying from the primary. `resting`: stopped, as the record demands. `upgrading`: also rebuilding indexes. */
   state: z.enum(['resting', 'copying', 'starting', 'primary', 'standby', 'upgrading', 'upgraded', 'notUpgraded']),
   /** Why the instance is not running. */
   problem: z.string().optional(),
@@ -103,9 +100,7 @@ export const keeperService = defineService(KEEPER_SERVICE, {
     switchover: idempotentMethod({ request: named.extend({ to: z.string() }), access: access('run') }),
     /** Primary only: resolves when every commit is in the archive. Errors: BackupFailed. */
     flushLog: idempotentMethod({ request: named, access: access('run') }),
-    /**
-     * Primary only: makes a base backup and test-restores it. `isNew`: even if a backup exists. `problem`: why the test failed. Errors: BackupFailed.
-     */
+    /** Primary only: makes a base backup (`isNew`: even if one exists) and test-restores it. `problem` is the test's. Errors: BackupFailed. */
     backUp: idempotentMethod({
       request: named.extend({ isNew: z.boolean() }),
       response: z.object({ problem: z.string().optional() }),

@@ -15,10 +15,7 @@ export interface QemuPaths {
 
 /** QEMU's named CPU models are slower to emulate, and on the Intel models the guest would enable Meltdown mitigations. */
 const X86_64_V2 = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt';
-/**
- * RHEL 10 and its rebuilds need this level. QEMU emulates it since version 7.2, and drops the features that it lacks. Without `xsaveopt`, Linux can't
- * enable XSAVE under emulation.
- */
+/** RHEL 10 and its rebuilds need this level. QEMU emulates it since 7.2, and drops features that it lacks. Linux needs `xsaveopt` for XSAVE. */
 const X86_64_V3 = `${X86_64_V2},+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave,+xsaveopt`;
 /** Suffix of an emulated VM's model. A VM without it was booted by an earlier version of Feitian, and keeps x86-64-v2 when it migrates. */
 export const V3_MODEL_SUFFIX = ', x86-64-v3';

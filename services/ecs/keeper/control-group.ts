@@ -29,8 +29,7 @@ export async function makeControlGroup(
 
   for (const directory of directories) await mkdir(directory, { recursive: true });
   if (isV2) {
-    // The node's systemd disables the controllers that its own units don't need, which drops their limits. It can't while a child group delegates
-    // them.
+    // The node's systemd disables controllers that its units don't need, which drops their limits. It can't while a child delegates them.
     for (const directory of [root, join(root, name)]) await enableControllers(directory);
     // systemd-nspawn delegates only the controllers that the sandbox's init process has.
     await mkdir(join(root, name, LEAF_GROUP));

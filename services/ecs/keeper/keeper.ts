@@ -1,6 +1,4 @@
-/**
- * Reconciles the guest on this node with its record: boots it, reboots it after a crash, shuts it down, and kills it when it belongs on another node.
- */
+/** Reconciles the guest on this node with its record: boots it, reboots it after a crash, shuts it down, or kills it if it has moved. */
 import { EventEmitter, once } from 'node:events';
 import { backoffMs } from '../../base/backoff.ts';
 import { hasCode, messageOf, reasonOf } from '../../base/errors.ts';

@@ -26,10 +26,7 @@ export interface RunServices extends Pick<DiskOptions, 'connect' | 'onRequest'> 
   nuwa: NuwaClient;
   console: GuestConsole;
   firewall(): FirewallFacts;
-  /**
-   * Sandbox pid of the bridge to connect the guest to. It is connected even without a rule, so that its firewall can reject connections. Errors:
-   * NotPossible.
-   */
+  /** Sandbox pid of the bridge to connect to, even without a rule, so that the guest's firewall can reject traffic. Errors: NotPossible. */
   bridge(): number | undefined;
   log: Logger;
 }
@@ -39,7 +36,7 @@ export interface Started {
   network: Network;
   login: Login;
   guest: Guest;
-  /** The same as `guest`, if it is a virtual machine. */
+  /** The same object as `guest`, if it is a VM. */
   vm: Vm | undefined;
 }
 

@@ -116,10 +116,7 @@ export class Sandbox {
     await chmod(path, mode);
   }
 
-  /**
-   * Starts a program in the sandbox, as a child of the returned `nsenter` process. `targetPid`: the process whose mount and network namespaces it
-   * joins.
-   */
+  /** Starts a program as a child of the returned `nsenter` process. `targetPid`: the sandbox process whose mounts and network it shares. */
   start(command: readonly string[], beside = this.pid): Program {
     if (this.#isClosed) throw new EcsError('GuestFailed', 'the guest has ended');
     const user = isRoot ? [] : ['--user', '--preserve-credentials'];

@@ -1,7 +1,4 @@
-/**
- * A step of an export or an import. Progress is stored in the task in Postgres, so any frontend can retry a step. The cursor only records how much of
- * that progress the workflow has counted.
- */
+/** A step of an export or import. Progress is in Postgres, so any frontend can retry it. The cursor is only what the workflow has counted. */
 import { hasCode } from '../../base/errors.ts';
 import type { Pace } from '../../base/pace.ts';
 import type { CopyKind, CopyState } from '../core/copies/task.ts';

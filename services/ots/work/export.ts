@@ -23,10 +23,7 @@ import type { Work } from './work.ts';
 
 type Export = Task<ExportState>;
 
-/**
- * Uncompressed size of a data file. A smaller file is rewritten with the next items, so that a low rate creates no extra files. The maximum bounds
- * the memory.
- */
+/** Uncompressed file size. A smaller file is rewritten with the next items, so a low rate adds no files. The maximum bounds the memory. */
 const [FILE_BYTES_MIN, FILE_BYTES_MAX] = [2 ** 20, 32 * 2 ** 20];
 const PUBLISH_MS = 600_000;
 

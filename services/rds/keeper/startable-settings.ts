@@ -1,7 +1,4 @@
-/**
- * `alter system` accepts values with which Postgres cannot start, such as a misspelled library, and only SQL could revert them. So new settings are
- * first tested on an empty data directory.
- */
+/** Tests new `alter system` settings on an empty data directory. A value such as a misspelled library stops Postgres, yet only SQL reverts it. */
 import { hasCode } from '../../base/errors.ts';
 import { ADMIN } from '../contract.ts';
 import type { Settings } from '../core/postgres-settings.ts';

@@ -1,7 +1,4 @@
-/**
- * Replicates `alter system` settings, which Postgres writes to a local file and not to the WAL. The primary stores them in a table, and the other
- * instances read them from there.
- */
+/** Replicates `alter system` settings, which are not in the WAL. The primary stores them in a table, and the other instances read them there. */
 import { readFile } from 'node:fs/promises';
 import { hasErrno } from '../../base/errno.ts';
 import { isCarried, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';

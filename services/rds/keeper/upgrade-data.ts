@@ -46,9 +46,7 @@ export async function checkUpgrade(upgrade: Upgrade, socket: Socket): Promise<vo
   );
 }
 
-/**
- * The old Postgres must be stopped. The new one is tested with the real settings, and must have all tables, with equal sizes. Errors: PostgresFailed.
- */
+/** The old Postgres must be stopped. The new one is tested with the real settings, and its table sizes must match. Errors: PostgresFailed. */
 export async function upgradeData(upgrade: Upgrade): Promise<void> {
   const { home, from, to, settings } = upgrade;
   if (existsSync(home.at(`${from.version}/standby.signal`))) throw new RdsError('NotPossible', 'this instance is not the primary any more');

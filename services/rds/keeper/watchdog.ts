@@ -45,7 +45,7 @@ export class Watchdog {
     this.#options = options;
   }
 
-  /** What is wrong now, for the status. */
+  /** The current problem, for the status. */
   get problem(): string | undefined {
     const silent = this.#silent[0];
     if (silent) return `${silent.part} has not answered for ${Math.floor(silent.ms / 1_000)} s`;

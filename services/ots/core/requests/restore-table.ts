@@ -64,10 +64,7 @@ export const UNKNOWN_SOURCE: Definition = {
   isProtected: false,
 };
 
-/**
- * The keys, indexes and capacity of `source`, without its stream, TTL, tags and protection. Errors: ValidationException, if `overrides` has an index
- * that the source lacks.
- */
+/** The definition of `source` without its stream, TTL, tags and protection. Errors: ValidationException, for an index that it lacks. */
 export function restoredDefinition(
   source: Definition,
   overrides: Overrides,
