@@ -5,7 +5,7 @@ import { messageOf } from '../../services/base/errors.ts';
 import { isSameProcess, killProcessGroup, type ProcessIdentity, processStartTime, sendSignal } from '../../services/base/process.ts';
 import type { UserIds } from '../setup/postgres-user.ts';
 
-/** What the launcher needs to run one process of the cluster. */
+/** How the launcher runs one process of the cluster. */
 export interface ProcessSpec {
   role: string;
   node?: string;
@@ -36,7 +36,7 @@ export function processName(role: string, of: string | undefined): string {
   return of ? `${role}/${of}` : role;
 }
 
-/** IPC messages from a role's process to the launcher; see cli/commands/run.ts. */
+/** IPC messages from a role's process to the launcher; see cli/cluster/run-roles.ts. */
 export type ProcessMessage =
   | { kind: 'ready'; address?: string }
   /** The process is only waiting for its predecessor to release the port. */

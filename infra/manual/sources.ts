@@ -5,8 +5,6 @@ import { ROLES } from '../roles/all.ts';
 import { ALL_SETTINGS } from '../settings.ts';
 import type { RoleFacts, Setting } from './settings.ts';
 
-/** Where the manual finds what it describes. */
-
 /** The `feitian` command with all its groups. */
 export async function loadProgram(): Promise<Command> {
   const modules = await Promise.all(
@@ -25,7 +23,7 @@ export async function loadProgram(): Promise<Command> {
   }
 }
 
-/** Defaults that differ from machine to machine. */
+/** Descriptions of the defaults that depend on the host. */
 const OF_THE_MACHINE: Readonly<Record<string, string>> = { FEITIAN_CPU: 'all processors', FEITIAN_MEMORY_MIB: 'half of the memory' };
 
 export const SETTINGS: readonly Setting[] = ALL_SETTINGS.map(({ flag, variable, about, schema, repeats }) => ({

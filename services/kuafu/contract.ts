@@ -176,7 +176,7 @@ export interface ServiceOptions {
   pick?: PickRule;
   /** Default for all calls of this client. */
   tryTimeoutMs?: number;
-  /** Error codes of the service that concern only the answering instance. On these, idempotent methods try the other instances before they fail. */
+  /** Error codes that concern only the answering instance. On these, idempotent methods try the other instances before they fail. */
   elsewhere?: readonly string[];
 }
 
@@ -193,7 +193,7 @@ export interface CallContext {
   readonly priority: Priority;
   /** W3C traceparent of the caller. Pass it on to calls made on its behalf. */
   readonly trace?: string;
-  /** The caller. `NOBODY` (guard.ts) if the server has no guard, or if the method is open and the call has no identity. */
+  /** The caller. `NOBODY` (guard-contract.ts) if the server has no guard, or if the method is open and the call has no identity. */
   readonly caller: Caller;
 }
 

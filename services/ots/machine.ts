@@ -12,15 +12,12 @@ export interface PastRequest {
   readonly signal: AbortSignal;
 }
 
-/** What a front needs of the machine and the installation that it runs in. `infra/roles/ots.ts` provides it. */
+/** What a frontend needs from its host and the Feitian installation. `infra/roles/ots.ts` implements it. */
 export interface Machine {
   /** Where the cluster's own database is archived, if it is. */
   ownArchive(): { directory: string; keepMs: number } | undefined;
-  /**
-   * Replays an archive in a Postgres that only this process can reach. Closing it removes its files, and so does a failure. Errors: those of the archive,
-   * ProgramMissing, the reason of the signal.
-   */
+  /** Replays an archive in a private Postgres; closing or a failure removes it. Errors: the archive's, ProgramMissing, the signal's reason. */
   openPast(request: PastRequest): Promise<OpenDatabase>;
-  /** Brings the schema `ots` of a database of RDS up to date. @returns false if it has none, and may not get one */
+  /** Migrates the schema `ots` in an RDS database. @returns false if the schema is missing and `mayCreate` is false */
   migrate(url: string, options: { mayCreate: boolean }): Promise<boolean>;
 }

@@ -1,7 +1,7 @@
 import type { Role } from '../roles/contract.ts';
 import { REGION } from './core/describe.ts';
 
-/** `infra/roles/ots.ts` starts it, because restores need the programs of Postgres. */
+/** The role `ots`. `infra/roles/ots.ts` starts it, because restores need the Postgres binaries. */
 export const otsRole = {
   name: 'ots',
   about: 'tables for DynamoDB clients',
@@ -11,7 +11,7 @@ export const otsRole = {
   rights: (at) => [
     // Exports and imports are objects, whose bytes are in Pangu.
     { resource: at('pangu'), operations: ['read', 'write'] },
-    // The key from which the secrets of access keys are made.
+    // The key from which the secrets of access keys are derived.
     { resource: at('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
   endpoint: {

@@ -4,7 +4,7 @@ import type { Candidate, ProbedNode } from '../../services/ecs/core/placement.ts
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { rootOf } from '../root-of.ts';
 
-/** Asks each node which guests it can run. One that does not answer can run none. */
+/** Asks each node which engines it supports. A node that does not answer supports none. */
 export function probeNodes(nodes: readonly Candidate[]): Promise<ProbedNode[]> {
   const probe = async (node: Candidate): Promise<ProbedNode> => {
     const { probeMachineNode } = proxyActivities<Pick<NodeActivities, 'probeMachineNode'>>({
@@ -18,7 +18,7 @@ export function probeNodes(nodes: readonly Candidate[]): Promise<ProbedNode[]> {
       return { ...node, ...(await probeMachineNode()) };
     } catch (error) {
       if (isCancellation(error)) throw error;
-      const lack = `Tubo did not answer, or is of a version without machines (${rootOf(error).message.slice(0, 60)})`;
+      const lack = `Tubo did not answer, or is of a version without ECS (${rootOf(error).message.slice(0, 60)})`;
       return { ...node, lacks: { kvm: lack, container: lack, emulation: lack }, models: {} };
     }
   };

@@ -1,6 +1,4 @@
-/**
- * Reconciles the guest on this node with its record: boots it, reboots it after a crash, shuts it down, and kills it when it belongs on another node.
- */
+/** Reconciles the guest on this node with its record: boots it, reboots it after a crash, shuts it down, or kills it if it has moved. */
 import { EventEmitter, once } from 'node:events';
 import { backoffMs } from '../../base/backoff.ts';
 import { hasCode, messageOf, reasonOf } from '../../base/errors.ts';
@@ -167,7 +165,7 @@ export class Keeper {
     const firewall = () => ({ ...this.machine, hosts: this.#hosts, links: this.connections.links });
     const bridge = (): number | undefined => {
       if (this.machine.owner !== owner) return undefined;
-      if (this.#bridge === null) throw new EcsError('NotPossible', `no bridge runs on the computer of ${this.#services.node}`);
+      if (this.#bridge === null) throw new EcsError('NotPossible', `no bridge runs on the host of ${this.#services.node}`);
       return this.#bridge;
     };
     const run = new Run({ ...this.#services, firewall, bridge }, this.machine, owner, arriving);

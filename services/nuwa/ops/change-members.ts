@@ -16,7 +16,7 @@ export function changeMembers(nuwa: NuwaContext): ServiceHandlers<typeof nuwaSer
   };
 }
 
-/** Asks only on a confirmed leader, whose configuration is current. */
+/** Gets a learner's consent to its promotion, after a linearizable read has confirmed that this server leads and so has the current configuration. */
 async function consented(nuwa: NuwaContext, id: string): Promise<void> {
   if (nuwa.group.leader !== nuwa.group.id) return; // changeMembers refuses it with NotLeader
   await look(nuwa, false, () => {});
@@ -30,7 +30,7 @@ const ADDRESS = /^(?:tcp|tls):\/\/(\[[0-9a-fA-F:.]+\]|[^/:[\]\s]+):(\d{1,5})$/;
 function changeOf(kind: MemberChange['kind'], id: string, address: string | undefined): MemberChange {
   if (kind === 'promote' || kind === 'remove') return { kind, id };
   if (!ID.test(id))
-    throw new NuwaError('BadMembers', `${JSON.stringify(id)} is not a valid server name: use lower-case letters, digits and dashes`);
+    throw new NuwaError('BadMembers', `${JSON.stringify(id)} is not a valid server name: use lowercase letters, digits and dashes`);
   if (!address) throw new NuwaError('BadMembers', `${kind} needs the address of ${id}`);
   const port = Number(ADDRESS.exec(address)?.[2] ?? 0);
   if (port < 1 || port > 65_535)

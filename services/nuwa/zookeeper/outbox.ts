@@ -35,12 +35,11 @@ export class Outbox {
     });
   }
 
-  /** Since when the client has had too many unread bytes, so that it gets no answers. */
+  /** Since when answers are withheld, because the client has too many unread bytes. */
   get stalledAtMs(): number | undefined {
     return this.#stalledAtMs;
   }
 
-  /** Writes one packet. */
   packet(write: (writer: Writer) => void): void {
     this.#writer.begin();
     write(this.#writer);

@@ -112,9 +112,9 @@ export class DoorWatches {
           if (!packet) packets.set(type, (packet = notificationOf(type, aboutParent ? parentPath(event.path) : event.path)));
           if (ONE_SHOT.has(watcher.kind)) watcher.owner.remove(watcher.kind, watcher.path);
           // A client that watches both a node and its children gets only one event for its deletion.
-          const told = aboutParent ? 'toldParent' : 'told';
-          if (watcher.owner[told] === fire) continue;
-          watcher.owner[told] = fire;
+          const last = aboutParent ? 'lastParentEvent' : 'lastNodeEvent';
+          if (watcher.owner[last] === fire) continue;
+          watcher.owner[last] = fire;
           watcher.owner.connection.notify(packet);
         }
       }
@@ -125,9 +125,9 @@ export class DoorWatches {
 /** The watches of one connection: at most one of each kind per path. */
 export class ConnectionWatches {
   readonly connection: Notified;
-  /** The last change that it was notified about, for the node itself and for its parent. */
-  told = 0;
-  toldParent = 0;
+  /** Sequence number of the last change that the connection was notified of, as an event of the node and as one of its parent. */
+  lastNodeEvent = 0;
+  lastParentEvent = 0;
   readonly #door: DoorWatches;
   readonly #removals = new Map<string, () => void>();
   #pathBytes = 0;
@@ -141,7 +141,7 @@ export class ConnectionWatches {
     return this.#removals.size;
   }
 
-  /** @returns false if there are too many, so that it was not added */
+  /** @returns false if the watch was not added because there are too many */
   add(kind: ZkWatchKind, path: string): boolean {
     const key = kind + path;
     if (this.#removals.has(key)) return true;

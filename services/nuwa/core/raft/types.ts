@@ -22,7 +22,7 @@ export interface GroupConfig {
   readonly members: readonly GroupMember[];
 }
 
-/** What a server must never forget. It must be on disk before other servers learn about it (section 3.3, figure 3.1). */
+/** Raft's persistent state. It must be on disk before other servers learn about it (section 3.3, figure 3.1). */
 export interface HardState {
   readonly term: number;
   readonly vote: ServerId | undefined;
@@ -53,7 +53,7 @@ export interface SnapshotMark {
   readonly config: GroupConfig;
 }
 
-// ---- what happens to a server ----
+// ---- events ----
 
 export type RaftEvent =
   /** One tick has passed; its length is up to the owner (see RaftTiming). `nowMs`: monotonic clock, only needed for leases. */
@@ -100,7 +100,7 @@ export type MemberChange =
   /** The server has a new address. */
   | { readonly kind: 'move'; readonly id: ServerId; readonly address: string };
 
-// ---- what servers say to one another ----
+// ---- messages between servers ----
 
 export type RaftMessage =
   /** `pre`: a pre-vote, which changes no terms (section 9.6). `force`: requested by the leader itself (leadership transfer, section 4.2.3). */
@@ -214,7 +214,7 @@ export interface RaftStatus {
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly config: GroupConfig;
-  /** How far the leader knows each other member to be. It is empty on other servers. */
+  /** Replication progress of each other member. Empty except on the leader. */
   readonly progress: readonly {
     readonly id: ServerId;
     readonly matchIndex: number;
@@ -223,7 +223,7 @@ export interface RaftStatus {
   }[];
 }
 
-/** What a server reads from its disk at its start. */
+/** The persistent state that a server loads at its start. */
 export interface RaftStored {
   readonly hardState: HardState;
   /** The log starts after this entry. If nothing was compacted: index 0 and the first configuration of the group. */

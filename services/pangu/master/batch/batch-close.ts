@@ -14,7 +14,7 @@ export interface CommitAsked {
   readonly length: number;
 }
 
-/** Returns undefined if this is not the usual end of a small file. */
+/** Converts a `commit` request for the batched fast path; undefined unless it closes a file of one sealed chunk without lost replicas. */
 export function toClose({ file, chunks, close, epoch }: Request): CommitAsked | undefined {
   const [written, ...more] = chunks;
   if (!close || !written || more.length > 0 || epoch === undefined) return undefined;
@@ -23,10 +23,10 @@ export function toClose({ file, chunks, close, epoch }: Request): CommitAsked | 
 }
 
 /**
- * Most files have one chunk and are at their path, written by their creator. For these, one statement instead of five does all checks and
- * changes, for all files that are being closed at this moment. Undefined: a condition is not met, and the normal transaction reports which one.
- * Chunks that are added while this statement waits for a row belong to another writer with another epoch; this writer created all of its chunks
- * before it closes the file. The row is locked, so it can be found again by its physical location.
+ * Closes a batch of small files. Most have one chunk, are at their path, and are written by their creator. For these, one statement instead of five
+ * does all checks and changes. The result is undefined where a condition is not met; the normal transaction then reports which one. Chunks that are
+ * added while this statement waits for a row belong to another writer with another epoch; this writer created all of its chunks before closing. The
+ * row is locked, so it can be found again by its `ctid`.
  */
 export async function closeInBatch(db: Database, asked: CommitAsked[]): Promise<(Inode | undefined)[]> {
   const closed = await closeAtPaths(db, asked);
@@ -39,24 +39,24 @@ async function closeAtPaths(db: Database, asked: CommitAsked[]): Promise<Map<str
   const closed = await rows<Inode>(
     db,
     sql`
-      with asked as materialized (
-        select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as asked (file text, epoch bigint, chunk text, length bigint)
+      with requested as materialized (
+        select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as requested (file text, epoch bigint, chunk text, length bigint)
         where ${sql.raw(takenForOne('file'))} order by file
       ), file as materialized (
-        select i.id, i.place, asked.chunk, asked.length from asked cross join lateral (
-          select i.id, i.ctid as place from pangu.inodes i
-          where i.id = asked.file and i.type = 'file' and i.kind = 'append' and i.state = 'open' and i.deleted_at is null and i.target is null
-            and i.epoch = asked.epoch and i.chunk_bytes >= asked.length
+        select i.id, i.row_id, requested.chunk, requested.length from requested cross join lateral (
+          select i.id, i.ctid as row_id from pangu.inodes i
+          where i.id = requested.file and i.type = 'file' and i.kind = 'append' and i.state = 'open' and i.deleted_at is null and i.target is null
+            and i.epoch = requested.epoch and i.chunk_bytes >= requested.length
           limit 1 for update
         ) i
       ), chunk as (
         update pangu.chunks c set "offset" = 0, length = file.length, state = 'sealed' from file
         where c.id = file.chunk and c.file = file.id and c.state = 'open' and c.length <= file.length
           and not exists (select 1 from pangu.chunks other where other.file = file.id and other.id <> c.id)
-        returning file.place, file.length
+        returning file.row_id, file.length
       )
       update pangu.inodes i set state = 'closed', writer = null, recovery_until = null, size = chunk.length, modified_at = now()
-      from chunk where i.ctid = chunk.place
+      from chunk where i.ctid = chunk.row_id
       returning ${INODE_COLUMNS}`,
   );
   return new Map(closed.map((inode) => [inode.id, inode]));

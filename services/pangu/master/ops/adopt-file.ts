@@ -18,6 +18,7 @@ interface ChunkRow {
   nodes: readonly string[];
 }
 
+/** Creates the rows of a lost file from chunks that were found on the disks (adopt-contract.ts). */
 export async function adoptFile({ db }: MasterContext, request: Request<'adoptFile'>, owner = ''): Promise<{ path: string }> {
   const { chunks, partial, chunkBytes } = request;
   checkChunks(request);
@@ -57,7 +58,7 @@ function cut({ offset, length }: { offset: number; length: number }, chunkBytes:
   });
 }
 
-/** Returns undefined if none of these chunks has a row. Errors: EINVAL (only some of them have, or they belong to several files). */
+/** The path of the file that already has these chunks; undefined if none has a row. Errors: EINVAL (only some have, or in several files). */
 async function pathOfAdopted(tx: Queryable, chunks: readonly string[]): Promise<string | undefined> {
   const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(chunks)}::jsonb))`;
   const known = await rows<{ file: string; count: number; path: string }>(
@@ -113,12 +114,12 @@ async function insertFile(
 async function insertChunks(tx: Queryable, file: string, chunks: readonly ChunkRow[]): Promise<void> {
   const asked = JSON.stringify(chunks.map((chunk, index) => ({ ...chunk, index })));
   await tx.execute(sql`
-    with asked as materialized (
-      select * from jsonb_to_recordset(${asked}::jsonb) as asked (id text, index int, "offset" bigint, length bigint, nodes jsonb)
+    with requested as materialized (
+      select * from jsonb_to_recordset(${asked}::jsonb) as requested (id text, index int, "offset" bigint, length bigint, nodes jsonb)
     ), chunk as (
       insert into pangu.chunks (id, file, index, "offset", length, state)
-      select id, ${file}, index, "offset", length, 'sealed' from asked order by index returning id
+      select id, ${file}, index, "offset", length, 'sealed' from requested order by index returning id
     )
     insert into pangu.replicas (chunk, node)
-    select chunk.id, node from chunk join asked on asked.id = chunk.id cross join jsonb_array_elements_text(asked.nodes) node`);
+    select chunk.id, node from chunk join requested on requested.id = chunk.id cross join jsonb_array_elements_text(requested.nodes) node`);
 }

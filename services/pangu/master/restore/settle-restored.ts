@@ -10,10 +10,10 @@ import { ACKNOWLEDGED } from '../tree/quotas.ts';
  * Tables that were just loaded from a backup still have the writers and chunk files of the old cluster. This corrects them, for the chunks that
  * `putChunks` writes, before any master starts:
  *
- *   closed files    are unchanged
- *   open files      are closed at the last sync; a log ends with the last record in the backup
- *   hidden files    (mode `w`) are removed: nobody has seen them
- *   old disks       and pending work on them are forgotten, as well as the confirmed generations of all parts of the storage
+ * - Closed files are unchanged.
+ * - Open files are closed at the last sync; a log ends with the last record in the backup.
+ * - Hidden files (mode `w`) are removed, because they were never visible.
+ * - Old disks and pending work on them are forgotten, as are the confirmed generations of all parts of the storage.
  *
  * Executed requests stay recorded, so that repeated work has the same result. Running this twice has the same effect as once.
  */
@@ -30,7 +30,7 @@ export async function settleRestored(db: Database, chunks: AsyncIterable<StoredC
   }
   await inTransaction(db, async (tx) => {
     // Acknowledged bytes count, even if they exceed a quota.
-    await tx.execute(sql`select said from ${ACKNOWLEDGED}`);
+    await tx.execute(sql`select flag from ${ACKNOWLEDGED}`);
     await removeUnfinished(tx);
     await tx.execute(
       sql`update pangu.chunks c set state = 'sealed' from pangu.inodes i where i.id = c.file and i.kind <> 'random' and c.state = 'open'`,
@@ -56,7 +56,7 @@ async function recordEnds(tx: Queryable, chunks: readonly StoredChunk[]): Promis
   const ends = sql`jsonb_to_recordset(${JSON.stringify(chunks)}::jsonb) as s (chunk text, kind text, length bigint)`;
   await tx.execute(sql`
     update pangu.chunks c set length = s.length from ${ends} where c.id = s.chunk and s.kind = 'log' and c.state = 'open' and s.length > c.length`);
-  await tx.execute(sql`select said from ${ACKNOWLEDGED}`);
+  await tx.execute(sql`select flag from ${ACKNOWLEDGED}`);
   await tx.execute(sql`
     update pangu.inodes i set size = greatest(i.size, ends."end")
     from (
